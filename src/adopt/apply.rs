@@ -17,7 +17,7 @@ use super::server::Server;
 use super::write::{Room, WriteError, Writer};
 use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{AT_ONCE, Survey};
-use crate::report::counted;
+use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 
@@ -32,13 +32,14 @@ impl Plan {
     /// Summarises the changes that [`AdoptionPlan::apply`] would make; `None` if there are none.
     pub(crate) fn describe_apply(&self, timing: Timing) -> Option<String> {
         let to_annotate: Vec<&Entry> = self.entries.iter().filter(|entry| entry.is_due()).collect();
-        let workloads = counted(to_annotate.len(), "workload");
+        let workloads = format_count_with_noun(to_annotate.len(), "workload");
         match to_annotate.iter().map(|entry| entry.list_to_set(timing).len()).sum() {
             _ if to_annotate.is_empty() => None,
             0 => Some(format!("Annotate {workloads}")),
-            servers => {
-                Some(format!("Annotate {workloads} and set maxmemory on {}", counted(servers, "running server")))
-            }
+            servers => Some(format!(
+                "Annotate {workloads} and set maxmemory on {}",
+                format_count_with_noun(servers, "running server")
+            )),
         }
     }
 

@@ -7,7 +7,7 @@ use super::rollout::Outlook;
 use super::server::{Sample, Server};
 use super::subject::{Subject, configured_maxmemory};
 use crate::kubernetes::Quantity;
-use crate::report::counted;
+use crate::report::format_count_with_noun;
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size;
 
@@ -217,7 +217,7 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
         let reason = match &server.sample {
             _ if restarts.is_down || (is_young && restarts.count >= LOOP_RESTARTS) => format!(
                 "{pod} keeps ending ({}); see `kubectl logs -n {} {pod} -c {} --previous`",
-                counted(usize::try_from(restarts.count).unwrap_or(usize::MAX), "restart"),
+                format_count_with_noun(usize::try_from(restarts.count).unwrap_or(usize::MAX), "restart"),
                 subject.name().namespace,
                 server.container
             ),

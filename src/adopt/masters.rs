@@ -31,7 +31,7 @@ pub(super) struct Masters {
 }
 
 impl Masters {
-    pub(super) fn read(manifest: &ManifestWorkload, derivation: Derivation) -> Self {
+    pub(super) fn from_manifest(manifest: &ManifestWorkload, derivation: Derivation) -> Self {
         Self { running: BTreeMap::new(), declared: read_declared(manifest, derivation) }
     }
 

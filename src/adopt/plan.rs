@@ -63,7 +63,7 @@ impl Plan {
         options: PlanOptions,
     ) -> Result<Self, ReadError> {
         workloads.retain(may_run_server);
-        let subjects = map_in_parallel(&workloads, |manifest| Subject::read(policies, manifest));
+        let subjects = map_in_parallel(&workloads, |manifest| Subject::from_manifest(policies, manifest));
         let rollouts = stream::iter(&workloads).map(|manifest| NextRollout::predict(reader, policies, manifest));
         let rollouts: Vec<NextRollout> = rollouts.buffered(AT_ONCE).collect().await;
         let mut entries = Vec::with_capacity(workloads.len());

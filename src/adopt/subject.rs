@@ -64,11 +64,11 @@ impl Subject {
         }
     }
 
-    pub(super) fn read(policies: &Policies, manifest: &ManifestWorkload) -> Self {
+    pub(super) fn from_manifest(policies: &Policies, manifest: &ManifestWorkload) -> Self {
         let policy = policies.of(&Target::workload(&manifest.workload, manifest.object()));
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.resource()), policy.derivation);
-        subject.masters = Masters::read(manifest, policy.derivation);
+        subject.masters = Masters::from_manifest(manifest, policy.derivation);
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.purpose(policies);
         }

@@ -11,7 +11,7 @@ use super::plan::{Entry, Plan};
 use super::rollout::{Change, Outlook};
 use super::server::Server;
 use crate::kubernetes::{Quantity, to_printable_line};
-use crate::report::{Page, ToText, counted};
+use crate::report::{Page, ToText, format_count_with_noun};
 use crate::rules::maxmemory::size;
 
 const BOLD: Style = Style::new().bold();
@@ -23,7 +23,7 @@ impl ToText for Plan {
         let entries = self.in_order();
         if entries.is_empty() {
             let none = if self.is_undo { "No workload has an adoption to undo." } else { "No Redis server was found." };
-            return page.wrapped(none, 0);
+            return page.write_wrapped(none, 0);
         }
         let servers = entries.iter().flat_map(|entry| &entry.servers);
         let pod_name_width = servers.map(|server| server.pod.len()).max().unwrap_or(0);
@@ -32,7 +32,7 @@ impl ToText for Plan {
         }
         if !self.is_undo {
             writeln!(page.out)?;
-            page.wrapped(&summarise(&entries), 0)?;
+            page.write_wrapped(&summarise(&entries), 0)?;
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
@@ -46,9 +46,13 @@ impl ToText for Plan {
             }
         }
         for (note, names) in notes {
-            let names = if names.len() > MAX_NAMED { counted(names.len(), "workload") } else { names.join(", ") };
+            let names = if names.len() > MAX_NAMED {
+                format_count_with_noun(names.len(), "workload")
+            } else {
+                names.join(", ")
+            };
             writeln!(page.out)?;
-            page.wrapped(&format!("{names}: {note}"), 0)?;
+            page.write_wrapped(&format!("{names}: {note}"), 0)?;
         }
         Ok(())
     }
@@ -58,12 +62,12 @@ impl Plan {
     fn write_entry(&self, page: &mut Page<'_>, entry: &Entry, width: usize) -> io::Result<()> {
         let name = to_printable_line(&entry.subject.name().to_string());
         let heading = format!("{BOLD}{name}{BOLD:#}: {}", to_printable_line(&entry.decision.message));
-        if !self.is_undo && page.fits(&heading) {
+        if !self.is_undo && page.fits_terminal_width(&heading) {
             writeln!(page.out, "{heading}")?;
         } else {
             writeln!(page.out, "{BOLD}{name}{BOLD:#}")?;
             if !self.is_undo {
-                page.wrapped(&entry.decision.message, 2)?;
+                page.write_wrapped(&entry.decision.message, 2)?;
             }
         }
         for server in &entry.servers {
@@ -75,14 +79,14 @@ impl Plan {
             )?;
         }
         if !self.is_undo && entry.shows_effects() && !entry.subject.rollout.changes.is_empty() {
-            page.wrapped(&describe_rollout(entry), 2)?;
+            page.write_wrapped(&describe_rollout(entry), 2)?;
         }
         if !entry.changes.is_empty() {
-            page.wrapped(&format!("done: {}", entry.changes.join("; ")), 2)?;
+            page.write_wrapped(&format!("done: {}", entry.changes.join("; ")), 2)?;
         }
         for (label, lines) in [("skipped", &entry.skipped), ("failed", &entry.failures)] {
             for line in lines {
-                page.wrapped(&format!("{label}: {line}"), 2)?;
+                page.write_wrapped(&format!("{label}: {line}"), 2)?;
             }
         }
         if self.is_undo {
@@ -91,7 +95,7 @@ impl Plan {
         for line in entry.lines_for_repository() {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
-            page.wrapped(&format!("{place}: {line}"), 2)?;
+            page.write_wrapped(&format!("{place}: {line}"), 2)?;
         }
         Ok(())
     }
@@ -157,7 +161,7 @@ fn summarise(entries: &[&Entry]) -> String {
             )
         }
     };
-    format!("{}: {}.{hint}{requests}", counted(entries.len(), "workload"), parts.join(", "))
+    format!("{}: {}.{hint}{requests}", format_count_with_noun(entries.len(), "workload"), parts.join(", "))
 }
 
 /// Returns one line of text that lists the values that the webhook writes at the next rollout.

@@ -13,7 +13,7 @@ use super::subject::Subject;
 use super::write::{WriteError, Writer};
 use crate::cluster::{Annotator, ClusterReader};
 use crate::live::{AT_ONCE, Survey};
-use crate::report::counted;
+use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 use crate::workload::Topology;
@@ -35,7 +35,7 @@ impl Plan {
 
     /// Summarises the changes that [`AdoptionPlan::undo`] would make; `None` if there are none.
     pub(crate) fn describe_undo(&self) -> Option<String> {
-        let workloads = counted(self.entries.len(), "workload");
+        let workloads = format_count_with_noun(self.entries.len(), "workload");
         let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
         let files = if samples.any(|sample| sample.has_file) {
             ", with CONFIG REWRITE where a server has stored it"
@@ -47,7 +47,7 @@ impl Plan {
             0 => Some(format!("Remove the annotations of {workloads}{files}")),
             servers => Some(format!(
                 "Remove the annotations of {workloads} and the maxmemory of {}{files}",
-                counted(servers, "running server")
+                format_count_with_noun(servers, "running server")
             )),
         }
     }

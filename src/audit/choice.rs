@@ -20,7 +20,7 @@ use crate::workload::Reading;
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The status fields that are kept for every kind: a DaemonSet's node count, a claim's capacity, a quota's limits and
 /// usage, a Pod's phase, and the number of a workload's up-to-date Pods.
-const STATUS: [&str; 8] = [
+const KEPT_STATUS_FIELDS: [&str; 8] = [
     "capacity",
     "desiredNumberScheduled",
     "hard",
@@ -32,14 +32,15 @@ const STATUS: [&str; 8] = [
 ];
 
 /// The additional status fields that are kept for workloads, to detect a lack of ready Pods.
-const READINESS: [&str; 5] = ["conditions", "currentNumberScheduled", "numberReady", "readyReplicas", "replicas"];
+const READINESS_STATUS_FIELDS: [&str; 5] =
+    ["conditions", "currentNumberScheduled", "numberReady", "readyReplicas", "replicas"];
 
 /// The annotations that a `VerticalPodAutoscaler` leaves on a Pod whose resources it has changed.
-const AUTOSCALED: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
+const VPA_ANNOTATIONS: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
 
 /// Returns true if the audit can skip an object whose controller has this kind: the controller is a Job, whose Pods run
 /// to completion, or it is audited itself and the Pod still matches its template.
-fn is_left_to_controller(controller_api_version: &str, controller_kind: &str, is_pod_resized: bool) -> bool {
+fn is_covered_by_controller(controller_api_version: &str, controller_kind: &str, is_pod_resized: bool) -> bool {
     let known = Kind::of(&ObjectRef::new(controller_api_version, controller_kind, "", ""));
     controller_kind == "Job"
         || (!is_pod_resized && controller_kind != "Pod" && known.is_some_and(|kind| kind.template.is_some()))
@@ -47,43 +48,43 @@ fn is_left_to_controller(controller_api_version: &str, controller_kind: &str, is
 
 /// Returns true if the resources of a Pod may differ from its template's. An in-place resize raises the Pod's
 /// generation.
-fn may_be_resized(kind: &Kind, generation: Option<i64>, is_autoscaled: bool) -> bool {
+fn may_be_resized_pod(kind: &Kind, generation: Option<i64>, is_autoscaled: bool) -> bool {
     kind.name == "Pod" && (is_autoscaled || generation > Some(1))
 }
 
 /// Parses an item of a list response and strips its unread fields; `None` if no rule needs the object.
-pub(super) fn choose(kind: &Kind, item_json: &str) -> Option<Value> {
+pub(super) fn parse_and_trim_if_relevant(kind: &Kind, item_json: &str) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
-    if is_workload && is_child(kind, item_json) {
+    if is_workload && is_item_covered_by_controller(kind, item_json) {
         return None;
     }
-    choose_read(kind, item_of_list(kind, item_json)?)
+    trim_object_if_relevant(kind, item_of_list(kind, item_json)?)
 }
 
 /// Reduces a parsed object to the fields that rules read; `None` if no rule needs it. The caller has already skipped
 /// objects that their controller covers.
-fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
+fn trim_object_if_relevant(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload
         && !kind.is_operator_resource()
-        && !has_sign_of_redis(kind, &object)
+        && !looks_like_redis(kind, &object)
         && find_deployment_of_argo_rollout(&object).is_none()
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
     {
-        return summarise_client(&object);
+        return summarise_if_possible_redis_client(&object);
     }
     if *kind == Kind::CRON_JOB {
-        return summarise_client(&object);
+        return summarise_if_possible_redis_client(&object);
     }
     if *kind == Kind::PROMETHEUS_RULE && !json::mentions(&object["spec"], "redis_") {
         return None;
     }
-    take_out_unread(&mut object);
+    remove_unused_fields(&mut object);
     Some(object)
 }
 
 /// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule needs them.
-fn summarise_client(object: &Value) -> Option<Value> {
+fn summarise_if_possible_redis_client(object: &Value) -> Option<Value> {
     let NamedClient { name, client } = NamedClient::from_workload_or_summary(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
     (is_job || client.proxy.is_some() || !client.mentions.is_empty() || !client.config_maps.is_empty())
@@ -93,7 +94,7 @@ fn summarise_client(object: &Value) -> Option<Value> {
 /// Returns true if a label, a container's name or image, or a port suggests Redis, as in the webhook's match
 /// conditions. Such a workload is kept, since a policy's `images` may make it a server, and policies change during a
 /// watch.
-fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
+fn looks_like_redis(kind: &Kind, object: &Value) -> bool {
     let names_redis = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
     let Some(template) = kind.template.and_then(|template| object.pointer(template)) else { return false };
     for container in array_at(template, "/spec/containers") {
@@ -109,15 +110,15 @@ fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
 
 /// Reduces a watched object like a listed one, and also drops `resourceVersion`, which changes even if the kept fields
 /// do not.
-pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<Value>> {
+pub(super) fn trim_watched_object_if_relevant(kind: &Kind, object: &DynamicObject) -> Option<Arc<Value>> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     let mut owners = object.owner_references().iter().filter(|owner| owner.controller == Some(true));
-    let is_autoscaled = AUTOSCALED.iter().any(|key| object.annotations().contains_key(*key));
-    let is_resized = may_be_resized(kind, object.metadata.generation, is_autoscaled);
-    if is_workload && owners.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized)) {
+    let is_autoscaled = VPA_ANNOTATIONS.iter().any(|key| object.annotations().contains_key(*key));
+    let is_resized = may_be_resized_pod(kind, object.metadata.generation, is_autoscaled);
+    if is_workload && owners.any(|owner| is_covered_by_controller(&owner.api_version, &owner.kind, is_resized)) {
         return None;
     }
-    let mut object = choose_read(kind, to_json_with_type_meta(object, &api_resource_for_kind(kind)))?;
+    let mut object = trim_object_if_relevant(kind, to_json_with_type_meta(object, &api_resource_for_kind(kind)))?;
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.shift_remove("resourceVersion");
     }
@@ -126,7 +127,7 @@ pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<
 
 /// Returns true if a listed object can be skipped because its controller covers it. Only the metadata is parsed, since
 /// a cluster has many Pods.
-fn is_child(kind: &Kind, item_json: &str) -> bool {
+fn is_item_covered_by_controller(kind: &Kind, item_json: &str) -> bool {
     #[derive(Deserialize)]
     struct Item {
         metadata: Metadata,
@@ -148,15 +149,16 @@ fn is_child(kind: &Kind, item_json: &str) -> bool {
         controller: bool,
     }
     let Ok(Item { metadata }) = serde_json::from_str(item_json) else { return false };
-    let is_autoscaled = metadata.annotations.is_some_and(|keys| AUTOSCALED.iter().any(|key| keys.contains_key(*key)));
-    let is_resized = may_be_resized(kind, metadata.generation, is_autoscaled);
+    let is_autoscaled =
+        metadata.annotations.is_some_and(|keys| VPA_ANNOTATIONS.iter().any(|key| keys.contains_key(*key)));
+    let is_resized = may_be_resized_pod(kind, metadata.generation, is_autoscaled);
     let mut controllers = metadata.owners.iter().filter(|owner| owner.controller);
-    controllers.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized))
+    controllers.any(|owner| is_covered_by_controller(&owner.api_version, &owner.kind, is_resized))
 }
 
 /// Removes the large fields that no rule reads: `managedFields`, kubectl's last-applied annotation and most of the
 /// status.
-pub(super) fn take_out_unread(object: &mut Value) {
+pub(super) fn remove_unused_fields(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.shift_remove("managedFields");
         if let Some(annotations) = metadata.get_mut("annotations").and_then(Value::as_object_mut) {
@@ -165,21 +167,24 @@ pub(super) fn take_out_unread(object: &mut Value) {
     }
     let has_pods = Kind::of(&ObjectRef::of(object)).is_some_and(|kind| kind.template.is_some());
     if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {
-        status.retain(|field, _| STATUS.contains(&field.as_str()) || (has_pods && READINESS.contains(&field.as_str())));
+        status.retain(|field, _| {
+            KEPT_STATUS_FIELDS.contains(&field.as_str())
+                || (has_pods && READINESS_STATUS_FIELDS.contains(&field.as_str()))
+        });
     }
 }
 
 /// Lists the names of all ConfigMaps that a workload mounts or takes environment variables from.
-pub(super) fn config_maps_of(object: &Value) -> Vec<&str> {
+pub(super) fn list_config_map_names_in_spec(object: &Value) -> Vec<&str> {
     let mut names = Vec::new();
     if let Some(spec) = json::at(object, "/spec") {
-        add_config_maps(spec, &mut names);
+        collect_config_map_names(spec, &mut names);
     }
     names
 }
 
 /// Adds the ConfigMap names under `value` to `names`: those in volumes, projected sources, `envFrom` and `valueFrom`.
-fn add_config_maps<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
+fn collect_config_map_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
     match value {
         Value::Object(fields) => {
             for (field, value) in fields {
@@ -191,10 +196,10 @@ fn add_config_maps<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
                 if field == "additionalRedisConfig" {
                     names.extend(value.as_str());
                 }
-                add_config_maps(value, names);
+                collect_config_map_names(value, names);
             }
         }
-        Value::Array(values) => values.iter().for_each(|value| add_config_maps(value, names)),
+        Value::Array(values) => values.iter().for_each(|value| collect_config_map_names(value, names)),
         _ => {}
     }
 }
@@ -216,7 +221,7 @@ mod tests {
             json!({"metadata": {"name": "a", "managedFields": [{}], "ownerReferences": owners},
                 "spec": {"containers": [{"name": "a", "image": image}]}, "status": {"phase": "Running", "podIP": "x"}})
         };
-        let kept = |image: &str, owner: &str| choose(kind("pod"), &item(image, owner).to_string());
+        let kept = |image: &str, owner: &str| parse_and_trim_if_relevant(kind("pod"), &item(image, owner).to_string());
         assert_eq!(kept("nginx", "Custom"), None);
         assert!(kept("registry.example.com/shop-redis:3", "Custom").is_some(), "a policy may say what it is like");
         assert_eq!(kept("redis:7", "StatefulSet"), None);
@@ -234,6 +239,6 @@ mod tests {
             "volumes": [{"name": "v", "configMap": {"name": "c"}},
                 {"name": "w", "projected": {"sources": [{"configMap": {"name": "d"}}, {"secret": {"name": "s"}}]}}],
         }}}});
-        assert_eq!(config_maps_of(&object), ["a", "b", "c", "d"]);
+        assert_eq!(list_config_map_names_in_spec(&object), ["a", "b", "c", "d"]);
     }
 }

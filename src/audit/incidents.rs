@@ -6,15 +6,15 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::late_maxmemory::add_late_maxmemory;
-use super::oom_loop::{self, LoopingPod};
-use super::outages::{Evidence, Subject, find_outages};
-use super::pods::{Exit, PodState, Pods, TroubledContainer};
-use super::restarts::{LOOP_RESTARTS, LOOP_SECONDS, Restart, infer_restart};
+use super::late_maxmemory::add_missing_maxmemory_incident;
+use super::oom_loop::{self, OomLoopingPod};
+use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
+use super::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
+use super::restarts::{BACKOFF_RESET_SECONDS, CRASH_LOOP_MIN_RESTARTS, InferredRestart, infer_restart_cause};
 use crate::engine::{MissedPlan, OwnerRelation};
 use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted};
+use crate::report::{AdoptionState, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory, format_count_with_noun};
 use crate::rules::{ADOPT, Harm, Measurement, has_no_maxmemory};
 use crate::workload::{Container, Role, Workload};
 
@@ -27,33 +27,33 @@ const CRASH_SIGNALS: [i64; 5] = [132, 134, 135, 136, 139];
 
 /// Returns the incidents and the adoption state of each workload. `now` is the time at which the Pods were read, if
 /// known.
-pub(crate) fn read_histories(
+pub(crate) fn read_workload_histories(
     workloads: &[ManifestWorkload],
-    pods: &Pods,
-    evidence: &Evidence,
+    pods: &RedisPodIndex,
+    evidence: &OutageEvidence,
     now: Option<Timestamp>,
-) -> Vec<History> {
+) -> Vec<WorkloadHistory> {
     let shrunk = workloads.iter().filter(|workload| workload.standing == OwnerRelation::ShrunkPod);
     let shrunk: HashSet<&ObjectRef> = shrunk.map(|workload| &workload.workload.object).collect();
     let mut histories = Vec::with_capacity(workloads.len());
     for workload in workloads {
         let name = &workload.workload.object;
-        let mut workload_pods = pods.of(name);
+        let mut workload_pods = pods.list_pods_of_workload(name);
         if let Some(rollout) = find_argo_rollout_of_deployment(workload.object(), workload.inventory()) {
-            workload_pods.extend(pods.of(&ObjectRef::of(rollout)));
+            workload_pods.extend(pods.list_pods_of_workload(&ObjectRef::of(rollout)));
         }
         // A shrunk Pod is audited as a workload of its own, so its incidents are reported there.
         let unreported = workload_pods.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
-        let mut incidents = find_exits(workload, unreported, evidence, now);
-        add_outages(&mut incidents, workload, evidence);
+        let mut incidents = find_container_failure_incidents(workload, unreported, evidence, now);
+        add_not_ready_incidents(&mut incidents, workload, evidence);
         workload_pods.retain(|pod| pod.is_active);
-        add_late_maxmemory(&mut incidents, workload, &workload_pods, now);
-        incidents.extend(find_missed_plans(workload, &workload_pods));
-        incidents.extend(find_older_revision(workload, pods, &workload_pods));
+        add_missing_maxmemory_incident(&mut incidents, workload, &workload_pods, now);
+        incidents.extend(find_incidents_of_pods_without_plan(workload, &workload_pods));
+        incidents.extend(find_older_revision_incident(workload, pods, &workload_pods));
         incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
-        histories.push(History {
+        histories.push(WorkloadHistory {
             incidents,
-            adoption: read_adoption(workload.resource(), &workload_pods),
+            adoption: read_adoption_state(workload.resource(), &workload_pods),
             verdict: None,
         });
     }
@@ -61,22 +61,22 @@ pub(crate) fn read_histories(
 }
 
 /// Adds an incident if too few Pods are ready, unless the incidents of containers already cover those Pods.
-fn add_outages(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evidence: &Evidence) {
-    let Some(subject) = Subject::of(workload) else { return };
+fn add_not_ready_incidents(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evidence: &OutageEvidence) {
+    let Some(subject) = MonitoredWorkload::from_manifest_workload(workload) else { return };
     for outage in find_outages(&subject, evidence) {
         let is_named = |pod| incidents.iter().any(|incident| incident.is_down && incident.pods.contains(pod));
-        if outage.obstacle == Obstacle::Container && outage.pods.iter().all(is_named) {
+        if outage.cause == ReadinessBlocker::Container && outage.pods.iter().all(is_named) {
             continue;
         }
         incidents.push(Incident {
             pods: outage.pods,
             is_down: outage.is_down,
             is_current: true,
-            obstacle: Some(outage.obstacle),
+            obstacle: Some(outage.cause),
             since: outage.since,
-            harm: match outage.obstacle {
-                Obstacle::Probe => Some(Harm::ProbeKill),
-                Obstacle::Operator => Some(Harm::FailedStart),
+            harm: match outage.cause {
+                ReadinessBlocker::Probe => Some(Harm::ProbeKill),
+                ReadinessBlocker::Operator => Some(Harm::FailedStart),
                 _ => None,
             },
             ..new_incident(workload, IncidentKind::NotReady, outage.message)
@@ -85,20 +85,20 @@ fn add_outages(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evide
     incidents.sort_by_key(|incident| Reverse((incident.is_down, incident.is_current)));
 }
 
-fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
+fn read_adoption_state(resource: &Value, pods: &[&PodState]) -> AdoptionState {
     if string_in_map(resource, "/metadata/annotations", ADOPT) != Some("true") {
-        return Adoption::None;
+        return AdoptionState::None;
     }
     let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
-        return Adoption::Marked;
+        return AdoptionState::Annotated;
     };
     for pod in pods {
         let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name);
         if !was_set || pod.started.is_none_or(|started| started > measurement.time) {
-            return Adoption::Marked;
+            return AdoptionState::Annotated;
         }
     }
-    Adoption::Bounded
+    AdoptionState::MaxmemorySet
 }
 
 fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String) -> Incident {
@@ -107,34 +107,40 @@ fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String
 }
 
 /// A failure of one container in one Pod.
-struct Case<'a> {
+struct ContainerFailure<'a> {
     pod: &'a PodState,
-    state: &'a TroubledContainer,
+    state: &'a FailingContainer,
     is_down: bool,
 }
 
 /// Returns one incident for each container and kind of failure, which covers all Pods with that failure.
-fn find_exits<'a>(
+fn find_container_failure_incidents<'a>(
     workload: &ManifestWorkload,
     pods: impl Iterator<Item = &'a PodState>,
-    evidence: &Evidence,
+    evidence: &OutageEvidence,
     now: Option<Timestamp>,
 ) -> Vec<Incident> {
-    let mut alike: BTreeMap<(IncidentKind, &str), Vec<Case>> = BTreeMap::new();
+    let mut alike: BTreeMap<(IncidentKind, &str), Vec<ContainerFailure>> = BTreeMap::new();
     for pod in pods {
-        for state in &pod.troubled {
+        for state in &pod.failing_containers {
             let container = workload.workload.containers.iter().find(|container| container.name == state.name);
             let is_redis = container
                 .is_some_and(|container| container.role_for_display().is_redis() || container.role == Role::Unknown);
-            let restart = if state.lacks_last_state() {
-                infer_restart(pod, state, evidence)
+            let restart = if state.has_restarted_without_last_state() {
+                infer_restart_cause(pod, state, evidence)
             } else {
-                Some(Restart { kind: classify(state, container), is_down: is_down(pod, state, now) })
+                Some(InferredRestart {
+                    kind: classify_container_failure(state, container),
+                    is_down: is_container_down(pod, state, now),
+                })
             };
-            let Some(Restart { kind, is_down }) = restart else { continue };
+            let Some(InferredRestart { kind, is_down }) = restart else { continue };
             // A container that is down counts even if it is not Redis, since it takes its Pod out of the Service.
-            if is_down || (is_redis && (kind != IncidentKind::Crashed || state.last_exit.is_some_and(is_own_crash))) {
-                alike.entry((kind, &state.name)).or_default().push(Case { pod, state, is_down });
+            if is_down
+                || (is_redis
+                    && (kind != IncidentKind::Crashed || state.last_exit.is_some_and(is_crash_of_server_itself)))
+            {
+                alike.entry((kind, &state.name)).or_default().push(ContainerFailure { pod, state, is_down });
             }
         }
     }
@@ -151,20 +157,21 @@ fn find_exits<'a>(
             message = format!("{message} at {}", time.strftime("%Y-%m-%d %H:%M UTC"));
         }
         let mut incident =
-            new_incident(workload, kind, format!("{message}; {}", describe_cases(kind, &failures, restarts)));
+            new_incident(workload, kind, format!("{message}; {}", describe_failing_pods(kind, &failures, restarts)));
         if !worst.state.start_error.is_empty() {
             incident.message = format!("{}: {}", incident.message, worst.state.start_error);
-            incident.obstacle = Some(Obstacle::Container);
+            incident.obstacle = Some(ReadinessBlocker::Container);
         }
         incident.container = Some(container.to_owned());
         incident.pods = failures.iter().map(|failure| failure.pod.name.name.clone()).collect();
         incident.restarts = restarts;
         incident.last_time = last_time;
         incident.is_down = worst.is_down;
-        incident.is_current = worst.is_down || is_within(last_time, now, RECENT_SECONDS);
-        incident.harm = find_harm(kind, worst.state).filter(|harm| worst.is_down || *harm != Harm::FailedStart);
+        incident.is_current = worst.is_down || is_within_last_seconds(last_time, now, RECENT_SECONDS);
+        incident.harm =
+            find_harm_behind_failure(kind, worst.state).filter(|harm| worst.is_down || *harm != Harm::FailedStart);
         if kind == IncidentKind::OomKilled {
-            incident.cure = oom_loop::find_cure(workload, container, &list_looping(&failures));
+            incident.recovery = oom_loop::advise_more_memory(workload, container, &list_crash_looping_pods(&failures));
         }
         incidents.push(incident);
     }
@@ -172,41 +179,49 @@ fn find_exits<'a>(
     incidents
 }
 
-fn list_looping<'a>(failures: &[Case<'a>]) -> Vec<LoopingPod<'a>> {
+fn list_crash_looping_pods<'a>(failures: &[ContainerFailure<'a>]) -> Vec<OomLoopingPod<'a>> {
     failures
         .iter()
         .filter(|failure| failure.is_down)
-        .map(|failure| LoopingPod { pod: failure.pod, limit: failure.state.limit })
+        .map(|failure| OomLoopingPod { pod: failure.pod, limit: failure.state.memory_limit })
         .collect()
 }
 
 /// Returns true if a container can't start, has failed and will not restart, or is in a crash loop.
-fn is_down(pod: &PodState, state: &TroubledContainer, now: Option<Timestamp>) -> bool {
-    let Some(exit) = state.last_exit.filter(|_| !state.is_backing_off && state.stuck.is_none()) else { return true };
+fn is_container_down(pod: &PodState, state: &FailingContainer, now: Option<Timestamp>) -> bool {
+    let Some(exit) = state.last_exit.filter(|_| !state.is_backing_off && state.stuck_reason.is_none()) else {
+        return true;
+    };
     if !pod.is_active {
         return exit.code != 0;
     }
-    let was_short = exit.seconds.is_some_and(|seconds| seconds < LOOP_SECONDS);
+    let was_short = exit.seconds.is_some_and(|seconds| seconds < BACKOFF_RESET_SECONDS);
     // A running container counts as recovered once it has outlived its last run by a minute. It may only have crashed
     // while it waited for a peer.
-    let may_end_again = exit.seconds.is_some_and(|seconds| is_within(exit.time, now, seconds.saturating_add(60)));
-    was_short && if state.is_running { state.restarts >= LOOP_RESTARTS && may_end_again } else { state.restarts > 0 }
+    let may_end_again =
+        exit.seconds.is_some_and(|seconds| is_within_last_seconds(exit.time, now, seconds.saturating_add(60)));
+    was_short
+        && if state.is_running {
+            state.restarts >= CRASH_LOOP_MIN_RESTARTS && may_end_again
+        } else {
+            state.restarts > 0
+        }
 }
 
 /// Returns true unless `time` is known to be more than `seconds` before `now`.
-fn is_within(time: Option<Timestamp>, now: Option<Timestamp>, seconds: i64) -> bool {
+fn is_within_last_seconds(time: Option<Timestamp>, now: Option<Timestamp>, seconds: i64) -> bool {
     time.zip(now).is_none_or(|(time, now)| now.as_second() - time.as_second() <= seconds)
 }
 
 /// Returns true if the server crashed on its own. An exit caused by a node restart, or by waiting for a peer at
 /// startup, does not count.
-fn is_own_crash(exit: Exit) -> bool {
-    CRASH_SIGNALS.contains(&exit.code) || (exit.code == 1 && exit.seconds >= Some(LOOP_SECONDS))
+fn is_crash_of_server_itself(exit: ContainerExit) -> bool {
+    CRASH_SIGNALS.contains(&exit.code) || (exit.code == 1 && exit.seconds >= Some(BACKOFF_RESET_SECONDS))
 }
 
-fn classify(state: &TroubledContainer, container: Option<&Container>) -> IncidentKind {
+fn classify_container_failure(state: &FailingContainer, container: Option<&Container>) -> IncidentKind {
     match state.last_exit {
-        _ if state.stuck.is_some() => IncidentKind::CannotStart,
+        _ if state.stuck_reason.is_some() => IncidentKind::CannotStart,
         Some(exit) if exit.is_oom_kill => IncidentKind::OomKilled,
         Some(exit) if container.is_some_and(|container| may_be_probe_kill(exit, container)) => {
             IncidentKind::ProbeKilled
@@ -217,7 +232,7 @@ fn classify(state: &TroubledContainer, container: Option<&Container>) -> Inciden
 
 /// Returns true if a liveness or startup probe may have caused `exit`, which a Pod's status does not state. The kubelet
 /// sends SIGTERM, on which Redis exits with 0, and later SIGKILL, but only after the probe has failed often enough.
-fn may_be_probe_kill(exit: Exit, container: &Container) -> bool {
+fn may_be_probe_kill(exit: ContainerExit, container: &Container) -> bool {
     let mut probes = [&container.probes.liveness, &container.probes.startup].into_iter().flatten();
     matches!(exit.code, 0 | SIGKILL | SIGTERM)
         && probes.any(|probe| {
@@ -228,20 +243,20 @@ fn may_be_probe_kill(exit: Exit, container: &Container) -> bool {
         })
 }
 
-fn find_harm(kind: IncidentKind, state: &TroubledContainer) -> Option<Harm> {
+fn find_harm_behind_failure(kind: IncidentKind, state: &FailingContainer) -> Option<Harm> {
     match kind {
         IncidentKind::OomKilled => Some(Harm::OomKill),
         IncidentKind::ProbeKilled => Some(Harm::ProbeKill),
         // An exit by SIGKILL counts as an OOM kill, since the container runtime does not detect every OOM kill.
         IncidentKind::Crashed if state.last_exit.is_some_and(|exit| exit.code == SIGKILL) => Some(Harm::OomKill),
         IncidentKind::Crashed => Some(Harm::FailedStart),
-        _ => state.stuck.filter(|reason| reason.contains("Image")).map(|_| Harm::FailedPull),
+        _ => state.stuck_reason.filter(|reason| reason.contains("Image")).map(|_| Harm::FailedPull),
     }
 }
 
-fn describe_exit(kind: IncidentKind, state: &TroubledContainer) -> String {
+fn describe_exit(kind: IncidentKind, state: &FailingContainer) -> String {
     match (kind, state.last_exit) {
-        (IncidentKind::CannotStart, _) => format!("can't start ({})", state.stuck.unwrap_or_default()),
+        (IncidentKind::CannotStart, _) => format!("can't start ({})", state.stuck_reason.unwrap_or_default()),
         (IncidentKind::OomKilled, _) => "was OOMKilled".to_owned(),
         (IncidentKind::ProbeKilled, _) => "was stopped".to_owned(),
         (_, Some(exit)) => format!("exited with code {}", exit.code),
@@ -250,7 +265,7 @@ fn describe_exit(kind: IncidentKind, state: &TroubledContainer) -> String {
 }
 
 /// Returns a phrase such as `Pod cart-0 has 214 restarts and is in a crash loop`.
-fn describe_cases(kind: IncidentKind, failures: &[Case], restarts: u64) -> String {
+fn describe_failing_pods(kind: IncidentKind, failures: &[ContainerFailure], restarts: u64) -> String {
     let first = failures.first().map_or("", |failure| failure.pod.name.name.as_str());
     let (pods, has, is) = match failures.len() {
         0 | 1 => (format!("Pod {first}"), "has", "is"),
@@ -259,7 +274,7 @@ fn describe_cases(kind: IncidentKind, failures: &[Case], restarts: u64) -> Strin
     if kind == IncidentKind::CannotStart || restarts == 0 {
         return format!("{pods} {is} not running");
     }
-    let restarts = counted(usize::try_from(restarts).unwrap_or(usize::MAX), "restart");
+    let restarts = format_count_with_noun(usize::try_from(restarts).unwrap_or(usize::MAX), "restart");
     match failures.iter().filter(|failure| failure.is_down).count() {
         0 => format!("{pods} {has} {restarts}"),
         down if down == failures.len() => format!("{pods} {has} {restarts} and {is} in a crash loop"),
@@ -268,7 +283,7 @@ fn describe_cases(kind: IncidentKind, failures: &[Case], restarts: u64) -> Strin
 }
 
 /// Returns one incident for each reason why Pods started without their plan.
-fn find_missed_plans(workload: &ManifestWorkload, active_pods: &[&PodState]) -> Vec<Incident> {
+fn find_incidents_of_pods_without_plan(workload: &ManifestWorkload, active_pods: &[&PodState]) -> Vec<Incident> {
     let mut alike: BTreeMap<MissedPlan, Vec<String>> = BTreeMap::new();
     for pod in active_pods {
         if let Some(missed) = pod.missed_plan {
@@ -295,10 +310,14 @@ fn find_missed_plans(workload: &ManifestWorkload, active_pods: &[&PodState]) -> 
 
 /// Returns an incident if a rollout has not replaced all Pods. Findings describe only the current template, so they do
 /// not cover the old Pods.
-fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active_pods: &[&PodState]) -> Option<Incident> {
+fn find_older_revision_incident(
+    workload: &ManifestWorkload,
+    pods: &RedisPodIndex,
+    active_pods: &[&PodState],
+) -> Option<Incident> {
     // The status is read from the stored workload, which for an operator's resource is the component.
     let stored = workload.manifests().object(&workload.workload.object).found()?;
-    let outdated = pods.count_outdated(stored);
+    let outdated = pods.count_pods_with_old_template(stored);
     if outdated == 0 {
         return None;
     }
@@ -313,7 +332,8 @@ fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active_pods: &[
         }
     }
     let runs = if outdated == 1 { "runs" } else { "run" };
-    let mut message = format!("{outdated} of {} {runs} an older revision", counted(active_pods.len(), "Pod"));
+    let mut message =
+        format!("{outdated} of {} {runs} an older revision", format_count_with_noun(active_pods.len(), "Pod"));
     match unbounded.len() {
         0 => {}
         count if u64::try_from(count) == Ok(outdated) => message.push_str(", without maxmemory"),

@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::choice::config_maps_of;
-use super::outages::is_recent;
+use super::choice::list_config_map_names_in_spec;
+use super::outages::is_within_grace_period;
 use super::pods::PodState;
 use crate::diagnosis::{Action, Cure};
 use crate::kubernetes::json;
@@ -17,16 +17,18 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// Adds an incident for the servers that started while another Pod was down, and so got no maxmemory from their
 /// operator. Their OOM kills get that as the explanation.
-pub(super) fn add_late_maxmemory(
+pub(super) fn add_missing_maxmemory_incident(
     incidents: &mut Vec<Incident>,
     workload: &ManifestWorkload,
     pods: &[&PodState],
     now: Option<Timestamp>,
 ) {
-    let Some(down_pod) = pods.iter().filter(|pod| stays_unready(pod, now)).min_by_key(|pod| pod.unready_since) else {
+    let Some(down_pod) =
+        pods.iter().filter(|pod| is_persistently_unready(pod, now)).min_by_key(|pod| pod.unready_since)
+    else {
         return;
     };
-    let Some(gap) = find_gap(workload) else { return };
+    let Some(gap) = explain_missing_maxmemory_at_start(workload) else { return };
     for incident in incidents.iter_mut().filter(|incident| incident.kind == IncidentKind::OomKilled) {
         if incident.last_time > down_pod.unready_since && incident.pods.iter().any(|pod| *pod != down_pod.name.name) {
             incident.explanation =
@@ -35,7 +37,9 @@ pub(super) fn add_late_maxmemory(
     }
     let mut late_pods = pods.to_vec();
     late_pods.retain(|pod| {
-        pod.unready_since.is_none() && pod.started > down_pod.unready_since && !has_maxmemory(workload, pod)
+        pod.unready_since.is_none()
+            && pod.started > down_pod.unready_since
+            && !running_server_has_maxmemory(workload, pod)
     });
     let Some(first) = late_pods.first() else { return };
     let names: Vec<String> = late_pods.iter().map(|pod| pod.name.name.clone()).collect();
@@ -50,30 +54,30 @@ pub(super) fn add_late_maxmemory(
         is_current: true,
         fault: Some(OutageCause::LateMaxmemory),
         explanation: Some(gap.to_owned()),
-        cure: find_cure(workload, &late_pods),
+        recovery: advise_setting_maxmemory(workload, &late_pods),
         ..Incident::new(workload.name().clone(), workload.made_name(), IncidentKind::WithoutMaxmemory, message)
     });
 }
 
 /// Returns true if the Pod is unready for more than a rollout's moment: it has no node, a container of it has stopped,
 /// or the grace period is over.
-fn stays_unready(pod: &PodState, now: Option<Timestamp>) -> bool {
+fn is_persistently_unready(pod: &PodState, now: Option<Timestamp>) -> bool {
     let Some(since) = pod.unready_since else { return false };
     pod.node.is_empty()
-        || pod.troubled.iter().any(|container| !container.is_running)
-        || now.is_some_and(|now| !is_recent(since, now))
+        || pod.failing_containers.iter().any(|container| !container.is_running)
+        || now.is_some_and(|now| !is_within_grace_period(since, now))
 }
 
-fn has_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
+fn running_server_has_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
     let mut servers = workload.workload.live.iter();
     servers.any(|server| server.name == pod.name.name && server.answers.info.number(MAXMEMORY) > Some(0))
 }
 
 /// Returns the operator's explanation of why a server starts without maxmemory; `None` if a ConfigMap sets one.
-fn find_gap(workload: &ManifestWorkload) -> Option<&'static str> {
+fn explain_missing_maxmemory_at_start(workload: &ManifestWorkload) -> Option<&'static str> {
     let operator = operator_of(workload.name())?;
     let resource = workload.resource();
-    for name in config_maps_of(resource) {
+    for name in list_config_map_names_in_spec(resource) {
         let config_map = workload.manifests().config_map(&workload.name().namespace, name).found();
         if config_map.is_some_and(sets_maxmemory) {
             return None;
@@ -92,7 +96,7 @@ fn sets_maxmemory(config_map: &Value) -> bool {
         .any(|line| line.split_whitespace().next() == Some(MAXMEMORY))
 }
 
-fn find_cure(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<Cure> {
+fn advise_setting_maxmemory(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<Cure> {
     let model = &workload.workload;
     let amount = size::format_redis_size(model.servers().next()?.config.as_ref()?.maxmemory.value()?.value);
     let stored = workload.manifests().object(&model.object).found().unwrap_or(workload.object());

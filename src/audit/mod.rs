@@ -22,13 +22,15 @@ mod selector;
 mod shard;
 mod watch;
 
-pub(crate) use self::incidents::read_histories;
-pub(crate) use self::installation::{find_saved_installed, read_installed, read_webhooks};
-pub(crate) use self::outages::{Evidence, Subject};
-pub(crate) use self::pods::Pods;
-pub(crate) use self::rights::{ExtraRights, audit_role, continuous_audit_roles};
-pub(crate) use self::run::{AuditCommand, AuditRun, Queried, Session, try_fixes};
-pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};
+pub(crate) use self::incidents::read_workload_histories;
+pub(crate) use self::installation::{
+    find_webhook_settings_in_dump, read_webhook_configurations, read_webhook_settings,
+};
+pub(crate) use self::outages::{MonitoredWorkload, OutageEvidence};
+pub(crate) use self::pods::RedisPodIndex;
+pub(crate) use self::rights::{OptionalPermissions, build_audit_cluster_role, build_continuous_audit_roles};
+pub(crate) use self::run::{AuditCommand, AuditRun, ClusterSession, LiveQueryResults, dry_run_fixes};
+pub(crate) use self::scan::{AuditScope, measure_node_memory_in_dump, scan_cluster};
 pub(crate) use self::selector::parse_selector;
 pub(crate) use self::shard::Shard;
-pub(crate) use self::watch::{AuditStatus, ContinuousAudit, LiveQueries};
+pub(crate) use self::watch::{AuditStatus, ContinuousAudit, LiveQuerySettings};

@@ -11,14 +11,18 @@ use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size;
 
 /// A Pod whose container is OOM-killed repeatedly.
-pub(super) struct LoopingPod<'a> {
+pub(super) struct OomLoopingPod<'a> {
     pub(super) pod: &'a PodState,
     /// The memory limit with which the container was killed.
     pub(super) limit: Option<u64>,
 }
 
 /// Returns advice and kubectl commands that give the container more memory. `pods` is sorted worst first.
-pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods: &[LoopingPod]) -> Option<Cure> {
+pub(super) fn advise_more_memory(
+    workload: &ManifestWorkload,
+    container_name: &str,
+    pods: &[OomLoopingPod],
+) -> Option<Cure> {
     let describe = vec![Action::kubectl("describe", &pods.first()?.pod.name, &[])];
     let container = workload.workload.containers.iter().find(|container| container.name == container_name);
     let limited = container.and_then(|container| Some((container, container.memory.limit_bytes()?)));
@@ -52,7 +56,7 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
     // Controllers other than a Deployment wait for an unready Pod, or replace no Pod at all, so the Pods must be
     // deleted.
     if !is_deployment {
-        if let Some(patch) = lift_partition(object, stored, pods) {
+        if let Some(patch) = build_patch_to_lower_partition(object, stored, pods) {
             advice.push_str("; the partition lets the new Pod have the new template");
             actions.push(patch);
         }
@@ -66,11 +70,11 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
 /// Returns the `kubectl patch` that lowers a StatefulSet's partition, so that `pods` are recreated from the newest
 /// template. Ordinals below the partition get the old template. Without the field `rollingUpdate`, the number of other
 /// old Pods acts as the partition.
-fn lift_partition(object: &ObjectRef, stored: &Value, pods: &[LoopingPod]) -> Option<Action> {
+fn build_patch_to_lower_partition(object: &ObjectRef, stored: &Value, pods: &[OomLoopingPod]) -> Option<Action> {
     if object.kind != "StatefulSet" || text_at(stored, "/spec/updateStrategy/type") != "RollingUpdate" {
         return None;
     }
-    let read_ordinal = |looping: &LoopingPod| looping.pod.name.name.rsplit('-').next()?.parse::<u64>().ok();
+    let read_ordinal = |looping: &OomLoopingPod| looping.pod.name.name.rsplit('-').next()?.parse::<u64>().ok();
     let lowest = pods.iter().filter_map(read_ordinal).min()?;
     let partition = match json::at(stored, "/spec/updateStrategy/rollingUpdate") {
         Some(update) => (update["partition"].as_u64()? > lowest).then_some(lowest)?,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::quote::quote;
+use super::quote::truncate_before_secrets;
 use crate::cluster::item_of_list;
 use crate::diagnosis::LastWords;
 use crate::engine::MissedPlan;
@@ -17,15 +17,17 @@ use crate::kubernetes::{
 use crate::manifests::ManifestSet;
 
 /// The waiting reasons of a container that can't start until a user fixes the cause.
-const STUCK: [&str; 4] = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName", "CreateContainerConfigError"];
+const STUCK_WAITING_REASONS: [&str; 4] =
+    ["ImagePullBackOff", "ErrImagePull", "InvalidImageName", "CreateContainerConfigError"];
 
 /// More waiting reasons whose message is safe to quote: it comes from the kubelet or the runtime, not from the
 /// container.
-const NOT_CREATED: [&str; 4] = ["CreateContainerError", "RunContainerError", "ErrImageNeverPull", "ImageInspectError"];
+const CREATION_FAILURE_REASONS: [&str; 4] =
+    ["CreateContainerError", "RunContainerError", "ErrImageNeverPull", "ImageInspectError"];
 
 /// The states of the Pods that may run Redis, indexed by workload.
 #[derive(Debug, Default)]
-pub(crate) struct Pods {
+pub(crate) struct RedisPodIndex {
     all: Vec<PodState>,
     /// The indices in `all` of each workload's Pods. A bare Pod counts as its own workload.
     by_workload: HashMap<ObjectRef, Vec<usize>>,
@@ -46,8 +48,8 @@ pub(super) struct PodState {
     pub(super) started: Option<Timestamp>,
     pub(super) unready_since: Option<Timestamp>,
     /// The names of the containers that are not ready.
-    pub(super) unready: Vec<String>,
-    pub(super) troubled: Vec<TroubledContainer>,
+    pub(super) unready_containers: Vec<String>,
+    pub(super) failing_containers: Vec<FailingContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
     /// The whole Pod object, which is kept if the Pod may differ from its workload's template.
     pub(super) object: Option<Arc<Value>>,
@@ -55,37 +57,37 @@ pub(super) struct PodState {
 
 /// A container that has exited at least once, or can't start.
 #[derive(Debug)]
-pub(super) struct TroubledContainer {
+pub(super) struct FailingContainer {
     pub(super) name: String,
     pub(super) restarts: u64,
     pub(super) is_running: bool,
     pub(super) is_backing_off: bool,
     /// The waiting reason, such as `ImagePullBackOff`, if the container can't start until a user acts.
-    pub(super) stuck: Option<&'static str>,
+    pub(super) stuck_reason: Option<&'static str>,
     /// The runtime's error if the container could not be created, with passwords cut off; otherwise empty.
     pub(super) start_error: String,
     /// The container's last termination. It is `None` even after a restart if the runtime has removed the old
     /// container.
-    pub(super) last_exit: Option<Exit>,
+    pub(super) last_exit: Option<ContainerExit>,
     /// The time at which the running container started.
     pub(super) started: Option<Timestamp>,
     /// The container's memory limit in bytes in this Pod, which may be older than the Pod template.
-    pub(super) limit: Option<u64>,
+    pub(super) memory_limit: Option<u64>,
 }
 
 /// One termination of a container, as the Pod's status reports it.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Exit {
+pub(super) struct ContainerExit {
     pub(super) code: i64,
     pub(super) is_oom_kill: bool,
     pub(super) time: Option<Timestamp>,
     /// The number of seconds for which the container ran.
     pub(super) seconds: Option<i64>,
     /// The known Redis error that the container's termination message contains, if any.
-    pub(super) last_words: Option<&'static LastWords>,
+    pub(super) fatal_message: Option<&'static LastWords>,
 }
 
-impl Pods {
+impl RedisPodIndex {
     pub(super) fn new(mut all: Vec<PodState>) -> Self {
         all.sort_by(|pod, other| pod.name.cmp(&other.name));
         // A cluster dump may contain a Pod twice.
@@ -101,13 +103,14 @@ impl Pods {
     }
 
     /// Reads the states of the Redis Pods in a cluster dump.
-    pub(crate) fn of_saved(dump: &ManifestSet) -> Self {
-        Self::new(dump.redis_pods().filter_map(|pod| PodState::whole(Arc::clone(pod))).collect())
+    pub(crate) fn from_cluster_dump(dump: &ManifestSet) -> Self {
+        Self::new(dump.redis_pods().filter_map(|pod| PodState::from_pod_keeping_object(Arc::clone(pod))).collect())
     }
 
     /// Returns the last time at which a container started or exited. A cluster dump can't be older than this.
-    pub(crate) fn last_change(&self) -> Option<Timestamp> {
-        let exits = self.all.iter().flat_map(|pod| &pod.troubled).filter_map(|container| container.last_exit?.time);
+    pub(crate) fn latest_container_start_or_exit(&self) -> Option<Timestamp> {
+        let exits =
+            self.all.iter().flat_map(|pod| &pod.failing_containers).filter_map(|container| container.last_exit?.time);
         self.all.iter().filter_map(|pod| pod.started).chain(exits).max()
     }
 
@@ -116,13 +119,13 @@ impl Pods {
     }
 
     /// Lists the Pods of a workload, sorted by name.
-    pub(super) fn of(&self, workload: &ObjectRef) -> Vec<&PodState> {
+    pub(super) fn list_pods_of_workload(&self, workload: &ObjectRef) -> Vec<&PodState> {
         let indices = self.by_workload.get(workload).map(Vec::as_slice).unwrap_or_default();
         indices.iter().filter_map(|index| self.all.get(*index)).collect()
     }
 
     /// Counts the Pods of a stored workload that were not made from its current template.
-    pub(super) fn count_outdated(&self, workload: &Value) -> u64 {
+    pub(super) fn count_pods_with_old_template(&self, workload: &Value) -> u64 {
         let number = |pointer| json::at(workload, pointer).and_then(Value::as_u64);
         let (name, observed) = (ObjectRef::of(workload), number("/status/observedGeneration"));
         // These kinds have no revisions. For the other kinds, a status that lags behind the spec is not trusted.
@@ -131,25 +134,25 @@ impl Pods {
             return 0;
         }
         let updated = number("/status/updatedReplicas").or_else(|| number("/status/updatedNumberScheduled"));
-        let active = self.of(&name).into_iter().filter(|pod| pod.is_active).count();
+        let active = self.list_pods_of_workload(&name).into_iter().filter(|pod| pod.is_active).count();
         u64::try_from(active).unwrap_or(u64::MAX).saturating_sub(updated.unwrap_or(0))
     }
 }
 
 impl PodState {
     /// Parses one JSON item of a Pod list; `None` if a quick search of the text shows that the Pod can't run Redis.
-    pub(super) fn parse(kind: &Kind, item_json: &str) -> Option<Value> {
+    pub(super) fn parse_pod_if_possibly_redis(kind: &Kind, item_json: &str) -> Option<Value> {
         has_redis_or_dragonfly_keyword(item_json.as_bytes()).then(|| item_of_list(kind, item_json))?
     }
 
     /// Reads the state of a Pod, and keeps the whole Pod in the field `object`.
-    pub(super) fn whole(pod: Arc<Value>) -> Option<Self> {
-        let state = Self::read(&pod)?;
+    pub(super) fn from_pod_keeping_object(pod: Arc<Value>) -> Option<Self> {
+        let state = Self::from_pod(&pod)?;
         Some(Self { object: Some(pod), ..state })
     }
 
     /// Reads the state of a Pod; `None` if the Pod is terminating, has succeeded, or was stopped by its node.
-    pub(super) fn read(pod: &Value) -> Option<Self> {
+    pub(super) fn from_pod(pod: &Value) -> Option<Self> {
         let phase = text_at(pod, "/status/phase");
         if is_being_deleted(pod)
             || phase == "Succeeded"
@@ -176,15 +179,15 @@ impl PodState {
             created: read_time(pod, "/metadata/creationTimestamp"),
             started,
             unready_since: unready.and_then(|condition| read_time(condition, "/lastTransitionTime")).or(pending_since),
-            unready: statuses
+            unready_containers: statuses
                 .iter()
                 .filter(|status| status["ready"] != true)
                 .map(|status| text_at(status, "/name").to_owned())
                 .collect(),
-            troubled: statuses
+            failing_containers: statuses
                 .iter()
                 .chain(init_statuses)
-                .filter_map(|status| TroubledContainer::read(pod, status))
+                .filter_map(|status| FailingContainer::from_container_status(pod, status))
                 .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
             object: None,
@@ -192,50 +195,52 @@ impl PodState {
     }
 }
 
-impl TroubledContainer {
-    fn read(pod: &Value, status: &Value) -> Option<Self> {
+impl FailingContainer {
+    fn from_container_status(pod: &Value, status: &Value) -> Option<Self> {
         let waiting_reason = text_at(status, "/state/waiting/reason");
-        let (is_backing_off, stuck) =
-            (waiting_reason == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waiting_reason));
+        let (is_backing_off, stuck) = (
+            waiting_reason == "CrashLoopBackOff",
+            STUCK_WAITING_REASONS.into_iter().find(|reason| *reason == waiting_reason),
+        );
         let last_exit = ["/state/terminated", "/lastState/terminated"]
             .into_iter()
             .find_map(|pointer| json::at(status, pointer).filter(|exit| exit.is_object()))
-            .map(Exit::read);
+            .map(ContainerExit::from_terminated_state);
         let restarts = json::at(status, "/restartCount").and_then(Value::as_u64).unwrap_or(0);
         (is_backing_off || stuck.is_some() || last_exit.is_some() || restarts > 0).then(|| Self {
             name: text_at(status, "/name").to_owned(),
             restarts,
             is_running: json::at(status, "/state/running").is_some_and(Value::is_object),
             is_backing_off,
-            stuck,
-            start_error: quote(read_start_error(status)),
+            stuck_reason: stuck,
+            start_error: truncate_before_secrets(read_start_error(status)),
             last_exit,
             started: read_time(status, "/state/running/startedAt"),
-            limit: read_limit(pod, text_at(status, "/name")),
+            memory_limit: read_memory_limit_bytes(pod, text_at(status, "/name")),
         })
     }
 
     /// Returns true if the container has restarted, but its status has only the restart count and no `lastState`.
-    pub(super) fn lacks_last_state(&self) -> bool {
-        self.last_exit.is_none() && !self.is_backing_off && self.stuck.is_none()
+    pub(super) fn has_restarted_without_last_state(&self) -> bool {
+        self.last_exit.is_none() && !self.is_backing_off && self.stuck_reason.is_none()
     }
 }
 
-fn read_limit(pod: &Value, container_name: &str) -> Option<u64> {
+fn read_memory_limit_bytes(pod: &Value, container_name: &str) -> Option<u64> {
     let mut containers = array_at(pod, "/spec/containers").iter().chain(array_at(pod, "/spec/initContainers"));
     let container = containers.find(|container| text_at(container, "/name") == container_name)?;
     Quantity::parse(&scalar_to_string(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()
 }
 
-impl Exit {
-    fn read(terminated: &Value) -> Self {
+impl ContainerExit {
+    fn from_terminated_state(terminated: &Value) -> Self {
         let (start, time) = (read_time(terminated, "/startedAt"), read_time(terminated, "/finishedAt"));
         Self {
             code: json::at(terminated, "/exitCode").and_then(Value::as_i64).unwrap_or(0),
             is_oom_kill: text_at(terminated, "/reason") == "OOMKilled",
             time,
             seconds: start.zip(time).map(|(start, end)| end.as_second() - start.as_second()),
-            last_words: LastWords::find(text_at(terminated, "/message")),
+            fatal_message: LastWords::find(text_at(terminated, "/message")),
         }
     }
 }
@@ -243,7 +248,7 @@ impl Exit {
 /// Returns the error message of a container that could not be created or started; empty if its status has none.
 pub(super) fn read_start_error(container_status: &Value) -> &str {
     let waiting_reason = text_at(container_status, "/state/waiting/reason");
-    if STUCK.contains(&waiting_reason) || NOT_CREATED.contains(&waiting_reason) {
+    if STUCK_WAITING_REASONS.contains(&waiting_reason) || CREATION_FAILURE_REASONS.contains(&waiting_reason) {
         return text_at(container_status, "/state/waiting/message");
     }
     let exit = if waiting_reason.is_empty() { &container_status["state"] } else { &container_status["lastState"] };

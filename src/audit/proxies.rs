@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::outages::is_recent;
+use super::outages::is_within_grace_period;
 use super::pods::PodState;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
 use crate::diagnosis::{Action, Cure, Diagnosis, FrontProxy};
@@ -26,37 +26,38 @@ pub(super) async fn list_proxy_pods(reader: &ClusterReader, proxies: &[FrontProx
 
 /// Returns the diagnosis of the first proxy that is down: an outage, or only degraded if another proxy works.
 pub(super) fn diagnose_proxies(proxies: &[FrontProxy], pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
-    let down: Vec<Diagnosis> = proxies.iter().filter_map(|proxy| diagnose(proxy, pods, now)).collect();
+    let down: Vec<Diagnosis> =
+        proxies.iter().filter_map(|proxy| diagnose_proxy_without_ready_pod(proxy, pods, now)).collect();
     let has_other = down.len() < proxies.len();
     Some(down.into_iter().next()?.degraded_if(has_other))
 }
 
-fn diagnose(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
+fn diagnose_proxy_without_ready_pod(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
     let mut failing = None;
-    for pod in pods.iter().filter(|pod| belongs(pod, proxy)) {
-        let Some(state) = PodState::read(pod) else { continue };
+    for pod in pods.iter().filter(|pod| pod_belongs_to_proxy(pod, proxy)) {
+        let Some(state) = PodState::from_pod(pod) else { continue };
         let is_stuck = state
-            .troubled
+            .failing_containers
             .iter()
-            .any(|container| container.stuck.is_some() || (!container.is_running && container.restarts > 0));
-        if !is_stuck && is_recent(state.unready_since?, now) {
+            .any(|container| container.stuck_reason.is_some() || (!container.is_running && container.restarts > 0));
+        if !is_stuck && is_within_grace_period(state.unready_since?, now) {
             return None;
         }
         failing = Some((*pod, state));
     }
     let (pod, state) = failing?;
     let message = format!("its proxy {} has no ready Pod", proxy.object);
-    Some(Diagnosis::outage(OutageCause::ProxyDown, message).cured_by(find_cure(proxy, pod, &state)))
+    Some(Diagnosis::outage(OutageCause::ProxyDown, message).cured_by(advise_on_failing_proxy(proxy, pod, &state)))
 }
 
-fn belongs(pod: &Value, proxy: &FrontProxy) -> bool {
+fn pod_belongs_to_proxy(pod: &Value, proxy: &FrontProxy) -> bool {
     text_at(pod, "/metadata/namespace") == proxy.object.namespace
         && !is_being_deleted(pod)
         && proxy.pod_labels.iter().all(|(key, value)| pod["metadata"]["labels"].get(key) == Some(value))
 }
 
-fn find_cure(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
-    let Some(crashed) = state.troubled.iter().find(|container| container.last_exit.is_some()) else {
+fn advise_on_failing_proxy(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
+    let Some(crashed) = state.failing_containers.iter().find(|container| container.last_exit.is_some()) else {
         return Cure::new("read the events of the proxy's Pod", vec![Action::kubectl("describe", &state.name, &[])]);
     };
     let container =

@@ -11,14 +11,14 @@ use crate::kubernetes::{Kind, ObjectRef, find_controller_owner, string_in_map};
 /// A failure that begins within this many seconds of a rollout is attributed to the rollout.
 const ROLLOUT_SECONDS: i64 = 10 * 60;
 
-pub(super) fn name_revision_kind(workload: &ObjectRef) -> &'static str {
+pub(super) fn revision_kind_for_workload(workload: &ObjectRef) -> &'static str {
     if workload.kind == "Deployment" { "ReplicaSet" } else { "ControllerRevision" }
 }
 
 /// Lists a workload's revisions; empty on an error, because the RBAC roles of earlier Plimsoll releases don't allow
 /// this.
 pub(super) async fn list_revisions(reader: &ClusterReader, workload: &ObjectRef) -> Vec<Value> {
-    let Some(kind) = Kind::find("apps", name_revision_kind(workload)) else { return Vec::new() };
+    let Some(kind) = Kind::find("apps", revision_kind_for_workload(workload)) else { return Vec::new() };
     let scope = ListScope { namespace: workload.namespace.clone(), selector: String::new() };
     let keep = |item: &str| {
         item_of_list(kind, item).filter(|revision| find_controller_owner(revision).as_ref() == Some(workload))
@@ -27,14 +27,14 @@ pub(super) async fn list_revisions(reader: &ClusterReader, workload: &ObjectRef)
 }
 
 /// Finds the revision before a workload's newest; `None` if there is none, or if the newest is a rollback.
-pub(super) fn find_previous<'a>(
+pub(super) fn find_previous_revision<'a>(
     revisions: impl Iterator<Item = &'a Value>,
     workload: &ObjectRef,
     failing_since: Option<Timestamp>,
 ) -> Option<Revision> {
     let mut own: Vec<&Value> =
         revisions.filter(|revision| find_controller_owner(revision).as_ref() == Some(workload)).collect();
-    own.sort_by_key(|revision| read_number(revision));
+    own.sort_by_key(|revision| read_revision_number(revision));
     let [.., previous, current] = own.as_slice() else { return None };
     let [earlier, changed] = [previous, current].map(|revision| read_time(revision, "/metadata/creationTimestamp"));
     // A rollback gives an old revision the highest number. Going back again would undo it.
@@ -43,13 +43,13 @@ pub(super) fn find_previous<'a>(
     }
     let delay = changed.zip(failing_since).map(|(changed, since)| since.as_second() - changed.as_second());
     Some(Revision {
-        number: read_number(previous)?,
+        number: read_revision_number(previous)?,
         template: previous.get("data").unwrap_or(previous).pointer("/spec/template")?.clone(),
         ended_at_failure: delay.is_some_and(|delay| (0..ROLLOUT_SECONDS).contains(&delay)),
     })
 }
 
-fn read_number(revision: &Value) -> Option<u64> {
+fn read_revision_number(revision: &Value) -> Option<u64> {
     let annotation = string_in_map(revision, "/metadata/annotations", "deployment.kubernetes.io/revision");
     revision["revision"].as_u64().or_else(|| annotation?.parse().ok())
 }
@@ -69,7 +69,7 @@ mod tests {
                 json!({"ownerReferences": [owner], "creationTimestamp": time(clock), "annotations": annotations});
             json!({"metadata": metadata, "spec": {"template": {}}})
         });
-        find_previous(
+        find_previous_revision(
             revisions.iter(),
             &ObjectRef::new("apps/v1", "Deployment", "", "cart"),
             time(failing_since).parse().ok(),

@@ -7,11 +7,11 @@ use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::choice::{choose, config_maps_of, take_out_unread};
+use super::choice::{list_config_map_names_in_spec, parse_and_trim_if_relevant, remove_unused_fields};
 use super::config_maps::read_config_maps;
-use super::installation::{read_installed, read_webhooks};
-use super::pods::{PodState, Pods};
-use super::rights::kinds_read;
+use super::installation::{read_webhook_configurations, read_webhook_settings};
+use super::pods::{PodState, RedisPodIndex};
+use super::rights::list_audited_kinds;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{NodeMemory, PodMemoryRequest, SchedulableNode};
 use crate::kubernetes::{ClientFacts, Kind, KindRole, NamedClient, ObjectRef, json};
@@ -19,10 +19,10 @@ use crate::manifests::{Document, ManifestSet, Unseen};
 use crate::policy::InstalledWebhookSettings;
 
 /// Substrings of a workload's spec which suggest that it uses Sentinel or Redis Cluster.
-const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
+const FAILOVER_KEYWORDS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
 
 /// The maximum number of namespaces whose Pods are listed concurrently.
-const AT_ONCE: usize = 8;
+const MAX_CONCURRENT_REQUESTS: usize = 8;
 
 /// The namespaces and workloads that an audit covers.
 #[derive(Debug, Clone, Default)]
@@ -34,18 +34,18 @@ pub(crate) struct AuditScope {
 }
 
 /// Everything that one audit has read from a cluster.
-pub(crate) struct Scan {
+pub(crate) struct ClusterScan {
     pub(crate) objects: ManifestSet,
     /// The kinds that could not be read, and why.
     pub(crate) unread: Vec<(&'static Kind, ReadError)>,
     /// The memory of the nodes; `None` unless all Pods of the cluster were listed.
     pub(crate) nodes: Option<NodeMemory>,
-    pub(crate) pods: Pods,
+    pub(crate) pods: RedisPodIndex,
     pub(crate) installed: Option<InstalledWebhookSettings>,
 }
 
 /// The result of listing one kind.
-struct Listed {
+struct KindListing {
     kind: &'static Kind,
     /// The number of objects that were listed, including the objects that were not kept.
     objects: usize,
@@ -58,7 +58,7 @@ struct Listed {
 
 /// The data extracted from one item of a list. Totals are computed only afterwards, because a list that restarts would
 /// count items twice.
-struct Item {
+struct ExtractedListItem {
     kept: Option<Box<Document>>,
     request: Option<PodMemoryRequest>,
     state: Option<Box<PodState>>,
@@ -68,10 +68,10 @@ struct Item {
 ///
 /// # Errors
 /// Fails with the first error if no kind of workload could be listed.
-pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<Scan, ReadError> {
+pub(crate) async fn scan_cluster(reader: &ClusterReader, scope: &AuditScope) -> Result<ClusterScan, ReadError> {
     let config_map = Kind::find("", "ConfigMap");
-    let kinds = kinds_read().filter(|kind| Some(*kind) != config_map);
-    let listed = join_all(kinds.map(|kind| list(reader, kind, scope))).await;
+    let kinds = list_audited_kinds().filter(|kind| Some(*kind) != config_map);
+    let listed = join_all(kinds.map(|kind| list_objects_of_kind(reader, kind, scope))).await;
     let (mut objects, mut kept, mut unread, mut requests) = (0, Vec::new(), Vec::new(), Vec::new());
     let mut states = Vec::new();
     for kind in listed {
@@ -91,10 +91,10 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     {
         return Err(unread.swap_remove(0).1);
     }
-    let pods = complete_pods(reader, scope, &kept, Pods::new(states)).await;
+    let pods = relist_pods_where_incomplete(reader, scope, &kept, RedisPodIndex::new(states)).await;
     if let Some(kind) = config_map {
-        let names = named_config_maps(kind, kept.iter().map(Document::peek));
-        for list_scope in scope.surroundings() {
+        let names = list_referenced_config_maps(kind, kept.iter().map(Document::peek));
+        for list_scope in scope.list_scopes_per_namespace() {
             let mut names = names.clone();
             names.retain(|name| list_scope.namespace.is_empty() || name.namespace == list_scope.namespace);
             let (config_maps, failure) = read_config_maps(reader, kind, &list_scope, &names).await;
@@ -104,21 +104,33 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         }
         unread.dedup_by_key(|(kind, _)| *kind);
     }
-    let webhooks = read_webhooks(reader).await;
-    let installed = read_installed(reader, &webhooks).await;
+    let webhooks = read_webhook_configurations(reader).await;
+    let installed = read_webhook_settings(reader, &webhooks).await;
     kept.extend(webhooks.into_iter().map(Document::packed));
-    let unseen = scope.unseen(&unread);
-    let nodes = if scope.is_whole_cluster() { read_nodes(reader, &requests, &mut unread).await } else { None };
-    Ok(Scan { objects: ManifestSet::of_cluster_documents(kept, objects, unseen), unread, nodes, pods, installed })
+    let unseen = scope.describe_unseen_objects(&unread);
+    let nodes = if scope.is_whole_cluster() { read_node_memory(reader, &requests, &mut unread).await } else { None };
+    Ok(ClusterScan {
+        objects: ManifestSet::of_cluster_documents(kept, objects, unseen),
+        unread,
+        nodes,
+        pods,
+        installed,
+    })
 }
 
 /// Lists the Pods of a namespace again if the first list is not enough: the label selector for workloads may not match
 /// their Pods, and a Pod of an older revision is needed as a whole object.
-async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Document], pods: Pods) -> Pods {
+async fn relist_pods_where_incomplete(
+    reader: &ClusterReader,
+    scope: &AuditScope,
+    kept: &[Document],
+    pods: RedisPodIndex,
+) -> RedisPodIndex {
     let mut namespaces = BTreeSet::new();
     for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::can_have_findings)) {
         let object = document.peek();
-        if !ClientFacts::is_summary_object(&object) && (!scope.selector.is_empty() || pods.count_outdated(&object) > 0)
+        if !ClientFacts::is_summary_object(&object)
+            && (!scope.selector.is_empty() || pods.count_pods_with_old_template(&object) > 0)
         {
             namespaces.insert(document.name.namespace.clone());
         }
@@ -128,8 +140,9 @@ async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Docum
     }
     let Some(kind) = Kind::find("", "Pod") else { return pods };
     let mut states = pods.into_states();
-    let mut lists =
-        stream::iter(namespaces).map(|namespace| list_whole_pods(reader, kind, namespace)).buffer_unordered(AT_ONCE);
+    let mut lists = stream::iter(namespaces)
+        .map(|namespace| list_pod_states_with_objects(reader, kind, namespace))
+        .buffer_unordered(MAX_CONCURRENT_REQUESTS);
     let (mut relisted_pods, mut relisted_namespaces) = (Vec::new(), BTreeSet::new());
     while let Some((namespace, result)) = lists.next().await {
         // An error is ignored here, because the first list of Pods has already reported the missing permission.
@@ -140,29 +153,29 @@ async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Docum
     }
     states.retain(|state| !relisted_namespaces.contains(&state.name.namespace));
     states.extend(relisted_pods);
-    Pods::new(states)
+    RedisPodIndex::new(states)
 }
 
-async fn list_whole_pods(
+async fn list_pod_states_with_objects(
     reader: &ClusterReader,
     kind: &Kind,
     namespace: String,
 ) -> (String, Result<Vec<PodState>, ReadError>) {
     let scope = ListScope { namespace, selector: String::new() };
-    let pods = reader.list(kind, &scope, |item| read_whole_pod(kind, item)).await;
+    let pods = reader.list(kind, &scope, |item| parse_pod_state_with_object(kind, item)).await;
     (scope.namespace, pods)
 }
 
-fn read_whole_pod(kind: &Kind, item_json: &str) -> Option<PodState> {
-    let mut pod = PodState::parse(kind, item_json)?;
-    let mut state = PodState::read(&pod)?;
-    take_out_unread(&mut pod);
+fn parse_pod_state_with_object(kind: &Kind, item_json: &str) -> Option<PodState> {
+    let mut pod = PodState::parse_pod_if_possibly_redis(kind, item_json)?;
+    let mut state = PodState::from_pod(&pod)?;
+    remove_unused_fields(&mut pod);
     state.object = Some(Arc::new(json::compact(pod)));
     Some(state)
 }
 
 /// Lists the nodes and measures their memory against the Pods' `requests`; `None` if nodes or Pods can't be read.
-async fn read_nodes(
+async fn read_node_memory(
     reader: &ClusterReader,
     requests: &[PodMemoryRequest],
     unread: &mut Vec<(&'static Kind, ReadError)>,
@@ -179,7 +192,7 @@ async fn read_nodes(
 }
 
 /// Measures the memory of the nodes in a cluster dump; `None` if the dump has no nodes or no Pods.
-pub(crate) fn measure_saved_nodes(dump: &ManifestSet) -> Option<NodeMemory> {
+pub(crate) fn measure_node_memory_in_dump(dump: &ManifestSet) -> Option<NodeMemory> {
     let nodes: Vec<SchedulableNode> = dump.of_kind("Node").filter_map(SchedulableNode::from_node_object).collect();
     if nodes.is_empty() {
         return None;
@@ -191,14 +204,17 @@ pub(crate) fn measure_saved_nodes(dump: &ManifestSet) -> Option<NodeMemory> {
     NodeMemory::sum_over_cluster(&nodes, &requests)
 }
 
-async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {
+async fn list_objects_of_kind(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> KindListing {
     let reads_pod_requests = kind.name == "Pod" && scope.is_whole_cluster();
     let (mut objects, mut kept, mut requests, mut states) = (0, Vec::new(), Vec::new(), Vec::new());
-    for list_scope in scope.of_kind(kind) {
-        let items = match reader.list(kind, &list_scope, |item| Some(read_item(kind, item, reads_pod_requests))).await {
+    for list_scope in scope.list_scopes_for_kind(kind) {
+        let items = match reader
+            .list(kind, &list_scope, |item| Some(extract_from_list_item(kind, item, reads_pod_requests)))
+            .await
+        {
             Ok(items) => items,
             Err(error) => {
-                return Listed { kind, objects: 0, kept: Err(error), requests: Vec::new(), states: Vec::new() };
+                return KindListing { kind, objects: 0, kept: Err(error), requests: Vec::new(), states: Vec::new() };
             }
         };
         objects += items.len();
@@ -208,18 +224,18 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
             states.extend(item.state.map(|state| *state));
         }
     }
-    Listed { kind, objects, kept: Ok(kept), requests, states }
+    KindListing { kind, objects, kept: Ok(kept), requests, states }
 }
 
-fn read_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> Item {
+fn extract_from_list_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> ExtractedListItem {
     let request = if reads_pod_requests { PodMemoryRequest::parse_json(item_json) } else { None };
-    let pod = if kind.name == "Pod" { PodState::parse(kind, item_json) } else { None };
-    let kept = choose(kind, item_json).map(|object| Box::new(Document::packed(Arc::new(object))));
-    Item { kept, request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
+    let pod = if kind.name == "Pod" { PodState::parse_pod_if_possibly_redis(kind, item_json) } else { None };
+    let kept = parse_and_trim_if_relevant(kind, item_json).map(|object| Box::new(Document::packed(Arc::new(object))));
+    ExtractedListItem { kept, request, state: pod.as_ref().and_then(PodState::from_pod).map(Box::new) }
 }
 
 /// Lists the ConfigMaps that Redis workloads, and some of their clients, refer to.
-pub(super) fn named_config_maps(
+pub(super) fn list_referenced_config_maps(
     config_map_kind: &Kind,
     objects: impl Iterator<Item = Arc<Value>>,
 ) -> BTreeSet<ObjectRef> {
@@ -234,7 +250,7 @@ pub(super) fn named_config_maps(
         }
         let workload = ObjectRef::of(&object);
         if Kind::of(&workload).is_some_and(Kind::can_have_findings) {
-            let named = config_maps_of(&object).into_iter();
+            let named = list_config_map_names_in_spec(&object).into_iter();
             names.extend(named.map(|name| {
                 ObjectRef::new(config_map_kind.api_version, config_map_kind.name, &workload.namespace, name)
             }));
@@ -242,7 +258,7 @@ pub(super) fn named_config_maps(
         if Kind::of(&workload).is_some_and(|kind| kind.role == KindRole::Workload) {
             with_server.insert(workload.namespace.clone());
         }
-        if json::contains_any_substring(&object["spec"], &FAILOVER_SIGNS) {
+        if json::contains_any_substring(&object["spec"], &FAILOVER_KEYWORDS) {
             with_failover.insert(workload.namespace);
         }
     }
@@ -269,11 +285,11 @@ pub(super) fn named_config_maps(
 impl AuditScope {
     /// Returns the list requests for a kind. Policies, exceptions and Namespaces are always listed cluster-wide,
     /// because they apply to the audited namespaces from outside.
-    fn of_kind(&self, kind: &Kind) -> Vec<ListScope> {
+    fn list_scopes_for_kind(&self, kind: &Kind) -> Vec<ListScope> {
         if !kind.namespaced || kind.role == KindRole::Policy {
             return vec![ListScope::default()];
         }
-        let mut lists = self.surroundings();
+        let mut lists = self.list_scopes_per_namespace();
         if matches!(kind.role, KindRole::Workload | KindRole::Controller) {
             for list in &mut lists {
                 list.selector.clone_from(&self.selector);
@@ -288,7 +304,7 @@ impl AuditScope {
 
     /// Returns one list scope for each audited namespace, without a selector. The lists are separate because a team may
     /// have permissions only in its own namespaces.
-    fn surroundings(&self) -> Vec<ListScope> {
+    fn list_scopes_per_namespace(&self) -> Vec<ListScope> {
         if self.namespaces.is_empty() {
             return vec![ListScope::default()];
         }
@@ -296,14 +312,14 @@ impl AuditScope {
     }
 
     /// Returns the kinds and namespaces for which an object that was not found is unknown rather than absent.
-    pub(super) fn unseen(&self, unread: &[(&'static Kind, ReadError)]) -> Unseen {
+    pub(super) fn describe_unseen_objects(&self, unread: &[(&'static Kind, ReadError)]) -> Unseen {
         let mut unseen = Unseen { namespaces: self.namespaces.clone(), ..Unseen::default() };
         // Argo Rollouts are looked up only to find the Rollout that refers to a Deployment, and all such Rollouts are
         // kept.
         for kind in Kind::all().iter().filter(|kind| **kind != Kind::ROLLOUT) {
             if matches!(kind.role, KindRole::Workload | KindRole::Controller) {
                 unseen.kinds.insert(kind, "only what runs Redis is kept".to_owned());
-            } else if !kinds_read().any(|read| read == kind) {
+            } else if !list_audited_kinds().any(|read| read == kind) {
                 unseen.kinds.insert(kind, "an audit does not read them".to_owned());
             }
         }

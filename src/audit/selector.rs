@@ -35,30 +35,30 @@ pub(crate) fn parse_selector(text: &str) -> Result<Selector, SelectorError> {
 
 fn parse_requirement(text: &str) -> Option<Expression> {
     if let Some((head, values)) = text.strip_suffix(')').and_then(|text| text.split_once('(')) {
-        let values: BTreeSet<String> = values.split(',').map(parse_value).collect::<Option<_>>()?;
+        let values: BTreeSet<String> = values.split(',').map(parse_label_value).collect::<Option<_>>()?;
         return match head.trim_end().rsplit_once(' ')? {
-            (key, "in") => Some(Expression::In(parse_key(key)?, values)),
-            (key, "notin") => Some(Expression::NotIn(parse_key(key)?, values)),
+            (key, "in") => Some(Expression::In(parse_label_key(key)?, values)),
+            (key, "notin") => Some(Expression::NotIn(parse_label_key(key)?, values)),
             _ => None,
         };
     }
     if let Some((key, value)) = text.split_once("!=") {
-        return Some(Expression::NotEqual(parse_key(key)?, parse_value(value)?));
+        return Some(Expression::NotEqual(parse_label_key(key)?, parse_label_value(value)?));
     }
     if let Some((key, value)) = text.split_once("==").or_else(|| text.split_once('=')) {
-        return Some(Expression::Equal(parse_key(key)?, parse_value(value)?));
+        return Some(Expression::Equal(parse_label_key(key)?, parse_label_value(value)?));
     }
     match text.strip_prefix('!') {
-        Some(key) => parse_key(key).map(Expression::DoesNotExist),
-        None => parse_key(text).map(Expression::Exists),
+        Some(key) => parse_label_key(key).map(Expression::DoesNotExist),
+        None => parse_label_key(text).map(Expression::Exists),
     }
 }
 
-fn parse_key(text: &str) -> Option<String> {
-    parse_value(text).filter(|key| !key.is_empty())
+fn parse_label_key(text: &str) -> Option<String> {
+    parse_label_value(text).filter(|key| !key.is_empty())
 }
 
-fn parse_value(text: &str) -> Option<String> {
+fn parse_label_value(text: &str) -> Option<String> {
     let text = text.trim();
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte)).then(|| text.to_owned())
 }

@@ -14,7 +14,7 @@ pub(crate) struct Shard {
 
 impl Shard {
     /// Returns true if the namespace belongs to this shard. Each namespace belongs to exactly one shard.
-    pub(crate) fn holds(self, namespace: &str) -> bool {
+    pub(crate) fn contains_namespace(self, namespace: &str) -> bool {
         let digest = Sha256::digest(namespace);
         let number = digest.iter().take(8).fold(0_u64, |number, byte| number << 8 | u64::from(*byte));
         number % u64::from(self.count) == u64::from(self.index)
@@ -47,7 +47,7 @@ mod tests {
         #[test]
         fn each_namespace_is_in_one_shard(namespace in "[a-z0-9-]{0,20}", count in 1..40_u32) {
             let shards = (0..count).map(|index| format!("{index}/{count}").parse::<Shard>().unwrap());
-            prop_assert_eq!(shards.filter(|shard| shard.holds(&namespace)).count(), 1);
+            prop_assert_eq!(shards.filter(|shard| shard.contains_namespace(&namespace)).count(), 1);
         }
     }
 

@@ -8,16 +8,21 @@ use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 
 /// Describes one changed field of a workload or an operator's resource. `template` is the JSON pointer to its Pod
 /// template.
-pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: &Pointer) -> String {
+pub(super) fn describe_changed_field(object: &ChangedObject, place: &Pointer, template: &Pointer) -> String {
     let segments: Vec<String> = place.segments().collect();
     let keys: Vec<&str> = segments.iter().map(String::as_str).collect();
     match keys.as_slice() {
-        ["spec", "replicas"] => return quote(object, place, "replicas", "1"),
+        ["spec", "replicas"] => return format_old_and_new_value(object, place, "replicas", "1"),
         [.., above, "image"] if !matches!(*above, "labels" | "annotations") => {
-            return quote(object, place, "image", "none");
+            return format_old_and_new_value(object, place, "image", "none");
         }
         [.., "resources", kind @ ("limits" | "requests"), resource] => {
-            return quote(object, place, &format!("{resource} {}", kind.trim_end_matches('s')), "none");
+            return format_old_and_new_value(
+                object,
+                place,
+                &format!("{resource} {}", kind.trim_end_matches('s')),
+                "none",
+            );
         }
         _ => {}
     }
@@ -35,22 +40,22 @@ pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: 
     }
 }
 
-fn quote(object: &ChangedObject, place: &Pointer, label: &str, if_unset: &str) -> String {
+fn format_old_and_new_value(object: &ChangedObject, place: &Pointer, label: &str, if_unset: &str) -> String {
     let show = |side: &Value| match place.find(side) {
-        Some(value @ (Value::String(_) | Value::Number(_))) => shorten_digest(scalar_to_string(value)),
+        Some(value @ (Value::String(_) | Value::Number(_))) => shorten_image_digest(scalar_to_string(value)),
         _ => if_unset.to_owned(),
     };
     format!("{label} {} to {}", show(&object.old), show(&object.new))
 }
 
-fn shorten_digest(mut image: String) -> String {
+fn shorten_image_digest(mut image: String) -> String {
     if let Some(start) = image.find('@') {
         image.truncate(image.floor_char_boundary(start + "@sha256:12345678".len()));
     }
     image
 }
 
-pub(super) fn describe_neighbour(ChangedObject { name, old, new, .. }: &ChangedObject) -> String {
+pub(super) fn describe_changed_object(ChangedObject { name, old, new, .. }: &ChangedObject) -> String {
     let state = match (old, new) {
         (Value::Null, _) => "new ",
         (_, Value::Null) => "removed ",

@@ -2,7 +2,7 @@
 
 use crate::engine::DetailedFinding;
 use crate::kubernetes::json;
-use crate::report::{Change, ChangeKind, DataOutcome};
+use crate::report::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::maxmemory::size;
 use crate::rules::{
     self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
@@ -11,12 +11,12 @@ use crate::rules::{
 use crate::workload::Topology;
 
 /// Sets `change.data` to the worst outcome for the data among the workload's servers.
-pub(super) fn add_data(change: &mut Change, scene: &Scene) {
+pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
     let may_fail_over = change.kind == ChangeKind::Restarted
         && matches!(scene.workload().topology, Topology::Sentinel | Topology::Cluster)
         && !(scene.can_fail_over_within_workload() && scene.find_cause_of_all_pods_stopping().is_some());
     for succession in scene.list_server_changes() {
-        let mut reason = find_doubt(scene, &succession).map(str::to_owned);
+        let mut reason = find_reason_data_may_not_load(scene, &succession).map(str::to_owned);
         let (outcome, location) = match &succession.data_outcome {
             PredictedDataOutcome::Deleted(deletion) => {
                 reason = Some(deletion.to_string());
@@ -63,7 +63,7 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
 }
 
 /// Changes the data outcome from restored to unknown if a server with unbounded data gets its first memory limit.
-pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
+pub(super) fn flag_risk_of_first_memory_limit(change: &mut RedisChange, scene: &Scene) {
     if !matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded)) {
         return;
     }
@@ -82,7 +82,7 @@ pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
 }
 
 /// Returns the reason why the new server might not load the data files that it keeps; `None` if there is no doubt.
-fn find_doubt(scene: &Scene, succession: &ServerChange) -> Option<&'static str> {
+fn find_reason_data_may_not_load(scene: &Scene, succession: &ServerChange) -> Option<&'static str> {
     let PredictedDataOutcome::Loaded(location) = &succession.data_outcome else { return None };
     if scene
         .find_cluster_bus_start_failure(succession.new?)
@@ -96,13 +96,13 @@ fn find_doubt(scene: &Scene, succession: &ServerChange) -> Option<&'static str> 
     {
         return Some("it is unknown whether the new image reads the old one's file format");
     }
-    if matches!(location.volume, DurableVolume::HostPath(_)) && !stays_on_its_node(scene) {
+    if matches!(location.volume, DurableVolume::HostPath(_)) && !is_pod_pinned_to_same_node(scene) {
         return Some("the new Pod may start on another node");
     }
     None
 }
 
-fn stays_on_its_node(scene: &Scene) -> bool {
+fn is_pod_pinned_to_same_node(scene: &Scene) -> bool {
     const HOSTNAME: &str = "kubernetes.io/hostname";
     let [old, new] = [scene.scene_before_change().as_ref().unwrap_or(scene), scene].map(|scene| {
         let pod = scene.pod_spec();
@@ -113,7 +113,7 @@ fn stays_on_its_node(scene: &Scene) -> bool {
     scene.workload().object.kind == "DaemonSet" || (old.is_some() && old == new)
 }
 
-pub(super) fn add_harm(change: &mut Change, harmful_finding: &DetailedFinding) {
+pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_finding: &DetailedFinding) {
     let finding = &harmful_finding.judged.finding;
     let is_certain = finding.severity == Severity::High;
     let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {

@@ -5,53 +5,53 @@
 
 use serde_json::Value;
 
-use super::side::Side;
+use super::side::ProjectState;
 use crate::kubernetes::{array_at, may_be_same_namespace, text_at};
 use crate::manifests::{InstalledRelease, ManifestSet, Owner};
 use crate::rules::{ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Teardown, TeardownCause};
 
-const HELM_RELEASES: &str = "helm.toolkit.fluxcd.io";
+const HELM_RELEASE_GROUP: &str = "helm.toolkit.fluxcd.io";
 
 /// The Helm release and the chain of GitOps objects (deployers) through which a workload reaches one cluster.
 #[derive(Default)]
-pub(super) struct Deployers<'a> {
+pub(super) struct DeployerChain<'a> {
     pub(super) release: Option<InstalledRelease>,
     /// The object that deploys the workload, such as a HelmRelease, then the object that deploys that one, and so on.
     pub(super) chain: Vec<Owner<'a>>,
 }
 
-impl<'a> Deployers<'a> {
+impl<'a> DeployerChain<'a> {
     /// Lists each chain that deploys `file`. The result is never empty.
-    pub(super) fn list(set: &ManifestSet, file: &str, side: &Side<'a>) -> Vec<Self> {
+    pub(super) fn list_for_file(set: &ManifestSet, file: &str, side: &ProjectState<'a>) -> Vec<Self> {
         let release = side.owners.find_release(set);
         side.owners.list_chains(set, file).into_iter().map(|chain| Self { release: release.clone(), chain }).collect()
     }
 
-    fn above(&self) -> Self {
+    fn without_direct_deployer(&self) -> Self {
         Self { release: None, chain: self.chain.iter().skip(1).copied().collect() }
     }
 
     /// Counts the objects at the start of both chains that have the same names.
-    pub(super) fn count_shared(&self, other: &Deployers) -> usize {
+    pub(super) fn count_common_prefix(&self, other: &DeployerChain) -> usize {
         self.chain.iter().zip(&other.chain).take_while(|(own, other)| own.is_namesake(**other)).count()
     }
 
-    pub(super) fn applier(&self) -> DeployOptions {
+    pub(super) fn apply_settings(&self) -> DeployOptions {
         match self.chain.first() {
-            Some(owner) => read_applier(owner.object()),
-            None if self.release.is_some() => read_helm_release(&Value::Null),
+            Some(owner) => read_apply_settings(owner.object()),
+            None if self.release.is_some() => read_helm_apply_settings(&Value::Null),
             None => DeployOptions::default(),
         }
     }
 
     /// Returns the apply settings for a removed workload. If its GitOps object is removed too, pruning is off.
-    pub(super) fn applier_for_removal(&self, new: &Side) -> DeployOptions {
+    pub(super) fn apply_settings_for_removed_workload(&self, new: &ProjectState) -> DeployOptions {
         let is_gone = self.chain.first().is_some_and(|owner| new.owners.list_namesakes(*owner).is_empty());
-        if is_gone { DeployOptions { prunes: Some(false), ..self.applier() } } else { self.applier() }
+        if is_gone { DeployOptions { prunes: Some(false), ..self.apply_settings() } } else { self.apply_settings() }
     }
 
     /// Finds the ApplicationSet that no longer generates the workload's Application.
-    pub(super) fn find_former_generator(&self, new: &Side) -> Option<Owner<'a>> {
+    pub(super) fn find_application_set_that_dropped_application(&self, new: &ProjectState) -> Option<Owner<'a>> {
         let owner = *self.chain.first().filter(|owner| owner.document.name.kind == "ApplicationSet")?;
         let name = text_at(self.release.as_ref()?.application.as_deref()?, "/metadata/name");
         let mut applications = new.owners.list_releases().into_iter().filter_map(|release| release.application);
@@ -61,35 +61,50 @@ impl<'a> Deployers<'a> {
 
 /// Detects that the change makes the workload's old GitOps object delete everything that it deployed. That object may
 /// itself be deleted by its parent in the chain.
-pub(super) fn find_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
-    if let Some(teardown) = find_own_teardown(old_chain, new_chain, old, new) {
+pub(super) fn find_cascading_deletion(
+    old_chain: &DeployerChain,
+    new_chain: &DeployerChain,
+    old: &ProjectState,
+    new: &ProjectState,
+) -> Option<Teardown> {
+    if let Some(teardown) = find_cascading_deletion_by_direct_deployer(old_chain, new_chain, old, new) {
         return Some(teardown);
     }
     let object = old_chain.chain.first()?.object();
-    let parent = find_own_teardown(&old_chain.above(), &new_chain.above(), old, new)?;
-    if parent.tool.keeps_object_when_uninstalling(object) || !cascades(object) {
+    let parent = find_cascading_deletion_by_direct_deployer(
+        &old_chain.without_direct_deployer(),
+        &new_chain.without_direct_deployer(),
+        old,
+        new,
+    )?;
+    if parent.tool.keeps_object_when_uninstalling(object) || !deletion_cascades(object) {
         return None;
     }
-    Some(Teardown { tool: read_applier(object).tool, ..parent })
+    Some(Teardown { tool: read_apply_settings(object).tool, ..parent })
 }
 
-fn find_own_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
+fn find_cascading_deletion_by_direct_deployer(
+    old_chain: &DeployerChain,
+    new_chain: &DeployerChain,
+    old: &ProjectState,
+    new: &ProjectState,
+) -> Option<Teardown> {
     let owner = *old_chain.chain.first()?;
     let (name, object) = (&owner.document.name, owner.object());
-    if old_chain.count_shared(new_chain) > 0 {
-        let (HELM_RELEASES, Some(old), Some(new)) = (name.group(), &old_chain.release, &new_chain.release) else {
+    if old_chain.count_common_prefix(new_chain) > 0 {
+        let (HELM_RELEASE_GROUP, Some(old), Some(new)) = (name.group(), &old_chain.release, &new_chain.release) else {
             return None;
         };
-        let cause = TeardownCause::ReleaseIdentityChanged(find_new_target(old, new)?);
+        let cause = TeardownCause::ReleaseIdentityChanged(name_changed_release_identity_field(old, new)?);
         return Some(Teardown { tool: DeployTool::Helm, cause, is_certain: true });
     }
-    let DeployOptions { tool, prunes, .. } = read_applier(object);
-    let parent = old_chain.above().applier();
+    let DeployOptions { tool, prunes, .. } = read_apply_settings(object);
+    let parent = old_chain.without_direct_deployer().apply_settings();
     // Objects are counted, because another environment may have an object of the same name.
     let is_deleted = new.owners.list_namesakes(owner).len() < old.owners.list_namesakes(owner).len()
         || (tool == DeployTool::Helm && !new_chain.chain.is_empty());
     let takes_objects_along = if is_deleted {
-        parent.prunes != Some(false) && !parent.tool.keeps_object_when_pruning(object) && cascades(object)
+        parent.prunes != Some(false) && !parent.tool.keeps_object_when_pruning(object) && deletion_cascades(object)
     } else {
         !new_chain.chain.is_empty() && prunes == Some(true)
     };
@@ -99,11 +114,11 @@ fn find_own_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, n
 }
 
 /// Finds the deletion of an Application that its ApplicationSet no longer generates.
-pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option<Teardown> {
-    let owner = old_chain.find_former_generator(new)?;
+pub(super) fn find_deletion_of_dropped_application(old_chain: &DeployerChain, new: &ProjectState) -> Option<Teardown> {
+    let owner = old_chain.find_application_set_that_dropped_application(new)?;
     let set = new.owners.list_namesakes(owner).first()?.object();
     if matches!(text_at(set, "/spec/syncPolicy/applicationsSync"), "create-only" | "create-update")
-        || !cascades(owner.object())
+        || !deletion_cascades(owner.object())
     {
         return None;
     }
@@ -112,7 +127,7 @@ pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option
 }
 
 /// Names the part of a HelmRelease's identity that changes, such as `target namespace`; `None` if none does.
-fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'static str> {
+fn name_changed_release_identity_field(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'static str> {
     let objects = [old.installer.as_deref()?, new.installer.as_deref()?];
     let moves = |field: &str| {
         let [from, to] = objects.map(|object| match text_at(object, field) {
@@ -137,10 +152,12 @@ fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'s
 
 /// Returns true if deleting a HelmRelease, Kustomization or Argo CD object also deletes the objects that it has
 /// deployed.
-pub(super) fn cascades(deployer: &Value) -> bool {
+pub(super) fn deletion_cascades(deployer: &Value) -> bool {
     let spec = &deployer["spec"];
     match text_at(deployer, "/kind") {
-        "Application" | "ApplicationSet" => asks_argo_to_cascade(deployer) && !has_delete_option(deployer),
+        "Application" | "ApplicationSet" => {
+            requests_argo_cascading_deletion(deployer) && !has_delete_false_option(deployer)
+        }
         _ if spec["suspend"] == true => false,
         "Kustomization" => match text_at(spec, "/deletionPolicy") {
             "" | "MirrorPrune" => spec["prune"] == true,
@@ -152,23 +169,24 @@ pub(super) fn cascades(deployer: &Value) -> bool {
 
 /// Returns true if only the `Delete=false` of a whole Application keeps its objects when it is deleted.
 pub(super) fn relies_on_delete_option(deployer: &Value) -> bool {
-    has_delete_option(deployer) && asks_argo_to_cascade(deployer)
+    has_delete_false_option(deployer) && requests_argo_cascading_deletion(deployer)
 }
 
-fn asks_argo_to_cascade(deployer: &Value) -> bool {
+fn requests_argo_cascading_deletion(deployer: &Value) -> bool {
     let spec = &deployer["spec"];
     if deployer["kind"] == "ApplicationSet" {
-        return spec["syncPolicy"]["preserveResourcesOnDeletion"] != true || has_finalizer(&spec["template"]);
+        return spec["syncPolicy"]["preserveResourcesOnDeletion"] != true
+            || has_argo_resources_finalizer(&spec["template"]);
     }
-    has_finalizer(deployer)
+    has_argo_resources_finalizer(deployer)
 }
 
-fn has_delete_option(deployer: &Value) -> bool {
+fn has_delete_false_option(deployer: &Value) -> bool {
     let application = if deployer["kind"] == "ApplicationSet" { &deployer["spec"]["template"] } else { deployer };
     has_sync_option(&application["spec"]["syncPolicy"], "Delete=false")
 }
 
-fn has_finalizer(application: &Value) -> bool {
+fn has_argo_resources_finalizer(application: &Value) -> bool {
     let mut finalizers = array_at(application, "/metadata/finalizers").iter().filter_map(Value::as_str);
     finalizers.any(|finalizer| finalizer.starts_with("resources-finalizer.argocd.argoproj.io"))
 }
@@ -177,7 +195,7 @@ fn has_sync_option(sync_policy: &Value, option: &str) -> bool {
     array_at(sync_policy, "/syncOptions").iter().any(|written| written == option)
 }
 
-pub(super) fn read_applier(deployer: &Value) -> DeployOptions {
+pub(super) fn read_apply_settings(deployer: &Value) -> DeployOptions {
     let spec = &deployer["spec"];
     match text_at(deployer, "/kind") {
         "Kustomization" => DeployOptions {
@@ -186,13 +204,13 @@ pub(super) fn read_applier(deployer: &Value) -> DeployOptions {
             on_refusal: if spec["force"] == true { RefusedUpdateAction::Force } else { RefusedUpdateAction::Stop },
             prunes: Some(spec["prune"] == true),
         },
-        "Application" => read_sync_policy(&spec["syncPolicy"]),
-        "ApplicationSet" => read_sync_policy(&spec["template"]["spec"]["syncPolicy"]),
-        _ => read_helm_release(&spec["upgrade"]),
+        "Application" => read_argo_apply_settings(&spec["syncPolicy"]),
+        "ApplicationSet" => read_argo_apply_settings(&spec["template"]["spec"]["syncPolicy"]),
+        _ => read_helm_apply_settings(&spec["upgrade"]),
     }
 }
 
-fn read_sync_policy(sync_policy: &Value) -> DeployOptions {
+fn read_argo_apply_settings(sync_policy: &Value) -> DeployOptions {
     let has = |option: &str| has_sync_option(sync_policy, option);
     let mode = if has("Replace=true") {
         ApplyMode::Replace
@@ -210,7 +228,7 @@ fn read_sync_policy(sync_policy: &Value) -> DeployOptions {
     DeployOptions { tool: DeployTool::Argo, mode, on_refusal: RefusedUpdateAction::Stop, prunes }
 }
 
-fn read_helm_release(upgrade_spec: &Value) -> DeployOptions {
+fn read_helm_apply_settings(upgrade_spec: &Value) -> DeployOptions {
     let mode = match text_at(upgrade_spec, "/serverSideApply") {
         "enabled" => ApplyMode::ServerSide,
         "disabled" => ApplyMode::ClientSide,
@@ -227,7 +245,7 @@ fn read_helm_release(upgrade_spec: &Value) -> DeployOptions {
 mod tests {
     use serde_json::json;
 
-    use super::cascades;
+    use super::deletion_cascades;
 
     #[test]
     fn deletion_cascades_according_to_kind_and_spec() {
@@ -240,7 +258,7 @@ mod tests {
             ("Application", json!({}), false),
             ("ApplicationSet", json!({}), true),
         ] {
-            assert_eq!(cascades(&json!({"kind": kind, "spec": spec})), expected, "{kind} {spec}");
+            assert_eq!(deletion_cascades(&json!({"kind": kind, "spec": spec})), expected, "{kind} {spec}");
         }
     }
 }

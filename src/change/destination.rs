@@ -2,17 +2,20 @@
 
 use serde_json::Value;
 
-use super::deployed::Deployed;
-use super::deployers::Deployers;
+use super::deployed::DeployedWorkload;
+use super::deployers::DeployerChain;
 use crate::kubernetes::{may_be_same_namespace, text_at};
 use crate::rules::Relocation;
 
 /// The name and the address of the cluster in which Argo CD runs.
-const OWN_CLUSTER: [&str; 2] = ["in-cluster", "https://kubernetes.default.svc"];
+const ARGO_LOCAL_CLUSTER: [&str; 2] = ["in-cluster", "https://kubernetes.default.svc"];
 
-pub(super) fn find_relocation(old: &Deployed, new: &Deployed) -> Option<Relocation> {
-    let from = find_destination(&old.deployers)?;
-    let to = find_destination(&new.deployers)?;
+pub(super) fn find_move_to_other_cluster_or_namespace(
+    old: &DeployedWorkload,
+    new: &DeployedWorkload,
+) -> Option<Relocation> {
+    let from = find_argo_destination(&old.deployers)?;
+    let to = find_argo_destination(&new.deployers)?;
     if is_other_cluster(from, to) {
         return Some(Relocation::Cluster);
     }
@@ -20,10 +23,11 @@ pub(super) fn find_relocation(old: &Deployed, new: &Deployed) -> Option<Relocati
         (old.workload.name().namespace.as_str(), new.workload.name().namespace.as_str());
     let [from, to] = [(old_namespace, from), (new_namespace, to)]
         .map(|(written, destination)| if written.is_empty() { text_at(destination, "/namespace") } else { written });
-    (may_be_same_namespace(old_namespace, new_namespace) && differ(from, to)).then_some(Relocation::Namespace)
+    (may_be_same_namespace(old_namespace, new_namespace) && are_known_and_different(from, to))
+        .then_some(Relocation::Namespace)
 }
 
-fn find_destination<'a>(deployers: &'a Deployers) -> Option<&'a Value> {
+fn find_argo_destination<'a>(deployers: &'a DeployerChain) -> Option<&'a Value> {
     let application = deployers.release.as_ref().and_then(|release| release.application.as_deref());
     let mut objects = application.into_iter().chain(deployers.chain.iter().map(|owner| owner.object()));
     objects.find_map(|object| object.pointer("/spec/destination"))
@@ -37,13 +41,18 @@ fn is_other_cluster(old_destination: &Value, new_destination: &Value) -> bool {
             text_at(destination, "/name"),
             text_at(destination, "/server").trim_end_matches('/').trim_end_matches(":443"),
         ];
-        if written[0] == OWN_CLUSTER[0] || written[1].starts_with(OWN_CLUSTER[1]) { OWN_CLUSTER } else { written }
+        if written[0] == ARGO_LOCAL_CLUSTER[0] || written[1].starts_with(ARGO_LOCAL_CLUSTER[1]) {
+            ARGO_LOCAL_CLUSTER
+        } else {
+            written
+        }
     });
-    differ(old_destination[0], new_destination[0]) || differ(old_destination[1], new_destination[1])
+    are_known_and_different(old_destination[0], new_destination[0])
+        || are_known_and_different(old_destination[1], new_destination[1])
 }
 
 /// Returns true if the values differ, and neither is empty or contains a template placeholder.
-fn differ(first: &str, second: &str) -> bool {
+fn are_known_and_different(first: &str, second: &str) -> bool {
     first != second && [first, second].iter().all(|value| !value.is_empty() && !value.contains('{'))
 }
 

@@ -24,21 +24,21 @@ pub(super) struct ChangedObject {
 
 /// A detector of the fields to which a Helm chart gives a random value at each rendering.
 #[derive(Default)]
-pub(crate) struct RandomPlaces<'a> {
+pub(crate) struct RandomFieldDetector<'a> {
     project: Option<&'a Project>,
     /// The second renderings of the project's charts, each made when it is first needed.
     second_renderings: Vec<OnceLock<Option<ManifestSet>>>,
     known: BTreeSet<(ObjectRef, Pointer)>,
 }
 
-impl<'a> RandomPlaces<'a> {
+impl<'a> RandomFieldDetector<'a> {
     pub(super) fn new(project: &'a Project) -> Self {
         let second_renderings = project.renderings.iter().map(|_| OnceLock::new()).collect();
         Self { project: Some(project), second_renderings, ..Self::default() }
     }
 
     /// Treats as random each field in which two renderings of the same sources differ.
-    pub(crate) fn between(first: &ManifestSet, second: &ManifestSet) -> Self {
+    pub(crate) fn from_two_renderings(first: &ManifestSet, second: &ManifestSet) -> Self {
         let mut known = BTreeSet::new();
         for (name, object) in first.list_objects() {
             let places =
@@ -49,7 +49,7 @@ impl<'a> RandomPlaces<'a> {
     }
 
     /// Returns true if the value at `place` is random: a second rendering of the same sources gives yet another value.
-    pub(super) fn is_random(&self, set: &ManifestSet, old: &Value, new: &Value, place: &Pointer) -> bool {
+    pub(super) fn is_random_field(&self, set: &ManifestSet, old: &Value, new: &Value, place: &Pointer) -> bool {
         let Some(project) = self.project else { return self.known.contains(&(ObjectRef::of(new), place.clone())) };
         let (Some(Value::String(old_text)), Some(Value::String(new_text))) = (place.find(old), place.find(new)) else {
             return false;
@@ -71,11 +71,11 @@ impl<'a> RandomPlaces<'a> {
 }
 
 /// Returns the rule context for a `Scene` that is only queried, and on which no rule runs.
-pub(super) fn reading_context() -> Context<'static> {
+pub(super) fn context_for_read_only_scene() -> Context<'static> {
     Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default())
 }
 
-pub(super) fn scene_of<'a>(context: &'a Context, workload: &'a ManifestWorkload) -> Scene<'a> {
+pub(super) fn build_scene_for_workload<'a>(context: &'a Context, workload: &'a ManifestWorkload) -> Scene<'a> {
     let scene = Scene::new(context, &workload.workload, workload.object(), workload.inventory());
     match workload.component() {
         Some(component) => scene.with_operator_component(component),
@@ -83,7 +83,7 @@ pub(super) fn scene_of<'a>(context: &'a Context, workload: &'a ManifestWorkload)
     }
 }
 
-pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> WorkloadBeforeChange<'a> {
+pub(super) fn to_state_before_change<'a>(workload: &'a ManifestWorkload) -> WorkloadBeforeChange<'a> {
     WorkloadBeforeChange::new(&workload.workload, workload.object(), workload.inventory())
 }
 
@@ -92,11 +92,11 @@ pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> WorkloadBeforeCha
 pub(super) fn list_changed_objects(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
-    random: &RandomPlaces,
+    random: &RandomFieldDetector,
 ) -> Vec<ChangedObject> {
-    let context = reading_context();
-    let old_scene = scene_of(&context, old);
-    let new_scene = scene_of(&context, new);
+    let context = context_for_read_only_scene();
+    let old_scene = build_scene_for_workload(&context, old);
+    let new_scene = build_scene_for_workload(&context, new);
     let mut changed = Vec::new();
     let mut compare = |name: &ObjectRef, old_object: &Value, new_object: &Value| {
         if old_object == new_object {
@@ -108,7 +108,7 @@ pub(super) fn list_changed_objects(
             // The API server treats some empty fields as different from missing fields, and rejects such an update.
             places.extend(list_refused_changes(old_object, new_object).into_iter().map(|refused| refused.at));
         }
-        places.retain(|place| !random.is_random(new.set(), old_object, new_object, place));
+        places.retain(|place| !random.is_random_field(new.set(), old_object, new_object, place));
         if !places.is_empty() {
             changed.push(ChangedObject {
                 name: name.clone(),

@@ -3,40 +3,44 @@
 
 use std::sync::Arc;
 
-use super::deployers::Deployers;
-use super::differences::{reading_context, scene_of};
-use super::side::Side;
+use super::deployers::DeployerChain;
+use super::differences::{build_scene_for_workload, context_for_read_only_scene};
+use super::side::ProjectState;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Document, ManifestSet, ManifestWorkload};
 use crate::rules::{DeployTool, DroppedObject};
 
 /// Lists the workload's Namespace and claims that the change removes, if Helm, Flux or Argo CD deployed them. Claims in
 /// the workload's own manifests are left to `Scene`.
-pub(super) fn list_dropped(
+pub(super) fn list_removed_namespace_and_claims(
     old_workload: &ManifestWorkload,
     new_workload: &ManifestWorkload,
-    old: &Side,
-    new: &Side,
+    old: &ProjectState,
+    new: &ProjectState,
 ) -> Vec<DroppedObject> {
-    let mut names = scene_of(&reading_context(), old_workload).list_related_object_refs();
-    names.retain(|name| name.kind == "PersistentVolumeClaim" && find_in(old_workload.set(), name).is_none());
+    let mut names = build_scene_for_workload(&context_for_read_only_scene(), old_workload).list_related_object_refs();
+    names.retain(|name| {
+        name.kind == "PersistentVolumeClaim" && find_document_by_name(old_workload.set(), name).is_none()
+    });
     names.insert(ObjectRef::new("v1", "Namespace", "", &old_workload.name().namespace));
     let mut dropped = Vec::new();
     for name in names {
         let mut sets = std::iter::once(old_workload.set()).chain(old.project.sets());
-        let Some((set, document)) = sets.find_map(|set| Some((set, find_in(set, &name)?))) else { continue };
-        if find_in(new_workload.set(), &name).is_some() {
+        let Some((set, document)) = sets.find_map(|set| Some((set, find_document_by_name(set, &name)?))) else {
+            continue;
+        };
+        if find_document_by_name(new_workload.set(), &name).is_some() {
             continue;
         }
-        let deployers = Deployers::list(set, &document.file, old);
+        let deployers = DeployerChain::list_for_file(set, &document.file, old);
         let mut applier = deployers
             .iter()
-            .map(Deployers::applier)
+            .map(DeployerChain::apply_settings)
             .max_by_key(|applier| applier.prunes == Some(true))
             .unwrap_or_default();
         let is_own = old_workload.is_rendered() && std::ptr::eq(set, old_workload.set());
         let contains_object = |set: &ManifestSet| {
-            find_in(set, &name).is_some_and(|document| !new.owners.is_left_out(set, &document.file))
+            find_document_by_name(set, &name).is_some_and(|document| !new.owners.is_left_out(set, &document.file))
         };
         // Helm deletes an object that leaves its release, even if another release or overlay applies it too.
         let is_moved = !(is_own && applier.tool == DeployTool::Helm) && new.project.sets().any(contains_object);
@@ -55,7 +59,7 @@ pub(super) fn list_dropped(
 }
 
 /// Finds an object by name, with or without its namespace: the files of an overlay that needs no build have none.
-fn find_in<'a>(set: &'a ManifestSet, name: &ObjectRef) -> Option<&'a Document> {
+fn find_document_by_name<'a>(set: &'a ManifestSet, name: &ObjectRef) -> Option<&'a Document> {
     let position =
         set.find_position(name).or_else(|| set.find_position(&ObjectRef { namespace: String::new(), ..name.clone() }));
     set.document(position?)

@@ -3,23 +3,26 @@
 
 use serde_json::Value;
 
-use super::differences::{ChangedObject, RandomPlaces, as_before, list_changed_objects, reading_context, scene_of};
-use super::effect::Update;
-use super::new_findings::drop_old;
+use super::differences::{
+    ChangedObject, RandomFieldDetector, build_scene_for_workload, context_for_read_only_scene, list_changed_objects,
+    to_state_before_change,
+};
+use super::effect::WorkloadUpdate;
+use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
 use crate::engine::{DetailedFinding, judge_manifest_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
-use crate::report::Change;
+use crate::report::RedisChange;
 use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_rollout};
 
 /// The result of `check --before` for one edited workload.
 pub(crate) struct JudgedEdit {
-    pub(crate) change: Change,
+    pub(crate) change: RedisChange,
     pub(crate) harms: Vec<DetailedFinding>,
     /// True if the rollout starts a new server on the data directory that the old server still writes to.
-    pub(crate) overlaps: bool,
+    pub(crate) overlaps_on_data_directory: bool,
     /// True if the restart breaks up the Redis Cluster, so that it has to be created again.
     pub(crate) dissolves_cluster: bool,
     /// The objects that the edit changes: the workload itself, and related objects such as its ConfigMaps.
@@ -30,21 +33,22 @@ pub(crate) struct JudgedEdit {
 pub(crate) fn judge_edit(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
-    random: &RandomPlaces,
+    random: &RandomFieldDetector,
     policies: &Policies,
 ) -> Option<JudgedEdit> {
-    let mut update = update_of(old, new, list_changed_objects(old, new, random));
+    let mut update = build_workload_update(old, new, list_changed_objects(old, new, random));
     update.secrets = list_changed_secrets(old, new, random);
-    if update.is_empty() {
+    if update.has_no_changes() {
         return None;
     }
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
-    let transition = Transition { rolls_out: update.rolls_out(), changed_secrets: secrets, ..Transition::default() };
-    let before = WorkloadBeforeChange { transition: Some(&transition), ..as_before(old) };
+    let transition =
+        Transition { rolls_out: update.triggers_rollout(), changed_secrets: secrets, ..Transition::default() };
+    let before = WorkloadBeforeChange { transition: Some(&transition), ..to_state_before_change(old) };
     let harms = new.decide_with(policies, |policies, component| {
         judge_manifest_change(policies, component, before, new.manifests())
     });
-    let mut change = update.describe(new.anchor_file().to_owned(), before, &harms);
+    let mut change = update.build_change_entry(new.anchor_file().to_owned(), before, &harms);
     let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
     if overlaps {
         change.notes.push("its rolling update puts two servers on one folder".to_owned());
@@ -52,8 +56,8 @@ pub(crate) fn judge_edit(
     Some(JudgedEdit {
         change,
         harms,
-        overlaps,
-        dissolves_cluster: scene_of(&reading_context(), new)
+        overlaps_on_data_directory: overlaps,
+        dissolves_cluster: build_scene_for_workload(&context_for_read_only_scene(), new)
             .with_state_before_change(Some(before))
             .rollout_loses_cluster_membership(),
         objects: update.objects.into_iter().map(|object| object.name).collect(),
@@ -67,19 +71,35 @@ pub(crate) fn list_new_findings(
     policies: &Policies,
 ) -> Vec<DetailedFinding> {
     let mut findings = new.decide(policies);
-    drop_old(&mut findings, &old.decide(policies), &old.workload, &new.workload);
+    drop_and_count_preexisting_findings(&mut findings, &old.decide(policies), &old.workload, &new.workload);
     findings
 }
 
 /// Returns true if this change of one of a workload's objects would by itself replace its Pods.
-pub(crate) fn restarts(workload: &ManifestWorkload, object_name: &ObjectRef, old: &Value, new: &Value) -> bool {
+pub(crate) fn object_change_restarts_pods(
+    workload: &ManifestWorkload,
+    object_name: &ObjectRef,
+    old: &Value,
+    new: &Value,
+) -> bool {
     let places = list_differing_fields(old, new);
     let object = ChangedObject { name: object_name.clone(), old: old.clone(), new: new.clone(), places };
-    update_of(workload, workload, vec![object]).rolls_out()
+    build_workload_update(workload, workload, vec![object]).triggers_rollout()
 }
 
-fn update_of<'a>(old: &'a ManifestWorkload, new: &'a ManifestWorkload, objects: Vec<ChangedObject>) -> Update<'a> {
+fn build_workload_update<'a>(
+    old: &'a ManifestWorkload,
+    new: &'a ManifestWorkload,
+    objects: Vec<ChangedObject>,
+) -> WorkloadUpdate<'a> {
     let is_generated = |name: &ObjectRef| name.kind == "ConfigMap" && strip_kustomize_hash_suffix(&name.name).is_some();
     let renames_input = new.is_rendered() && objects.iter().any(|object| is_generated(&object.name));
-    Update { old, new, relocation: None, objects, secrets: Vec::new(), renames_input }
+    WorkloadUpdate {
+        old,
+        new,
+        relocation: None,
+        objects,
+        secrets: Vec::new(),
+        renames_generated_config_map: renames_input,
+    }
 }

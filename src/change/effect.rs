@@ -2,19 +2,19 @@
 
 use serde_json::Value;
 
-use super::causes::{describe_neighbour, describe_place};
-use super::data::{add_data, add_first_limit, add_harm};
-use super::differences::{ChangedObject, reading_context, scene_of};
-use super::pairing::is_replaced;
+use super::causes::{describe_changed_field, describe_changed_object};
+use super::data::{flag_risk_of_first_memory_limit, set_worst_data_outcome, worsen_outcome_for_finding};
+use super::differences::{ChangedObject, build_scene_for_workload, context_for_read_only_scene};
+use super::pairing::is_different_object;
 use super::secrets::{ChangedSecret, SecretEffect};
 use crate::engine::{DetailedFinding, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::report::{Change, ChangeKind, DataOutcome};
+use crate::report::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange};
 
 /// A workload before and after a manifest change, with the objects and Secrets that differ.
-pub(super) struct Update<'a> {
+pub(super) struct WorkloadUpdate<'a> {
     pub(super) old: &'a ManifestWorkload<'a>,
     pub(super) new: &'a ManifestWorkload<'a>,
     pub(super) relocation: Option<Relocation>,
@@ -22,12 +22,12 @@ pub(super) struct Update<'a> {
     pub(super) secrets: Vec<ChangedSecret>,
     /// True if a changed ConfigMap has a hash suffix, so that Kustomize will rename it and thereby change the Pod
     /// template.
-    pub(super) renames_input: bool,
+    pub(super) renames_generated_config_map: bool,
 }
 
 /// Returns the report entry for a changed workload, with no causes or effects filled in yet.
-pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: ChangeKind) -> Change {
-    Change {
+pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: ChangeKind) -> RedisChange {
+    RedisChange {
         workload: workload.name().clone(),
         component: workload.component().map(|component| component.name.clone()),
         file,
@@ -46,76 +46,80 @@ pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: Change
 }
 
 /// Builds the report entry for a removed workload. `remaining` contains the objects that the change keeps.
-pub(super) fn describe_removal(
+pub(super) fn build_removal_entry(
     workload: &ManifestWorkload,
     file: String,
     before: WorkloadBeforeChange,
     remaining: &ManifestSet,
-) -> Change {
-    let mut change = start_line(workload, file, ChangeKind::Removed);
-    let context = reading_context();
-    add_data(
+) -> RedisChange {
+    let mut change = new_change_entry(workload, file, ChangeKind::Removed);
+    let context = context_for_read_only_scene();
+    set_worst_data_outcome(
         &mut change,
         &Scene::new(&context, &workload.workload, workload.object(), remaining).with_state_before_change(Some(before)),
     );
     change
 }
 
-impl Update<'_> {
-    pub(super) fn is_empty(&self) -> bool {
+impl WorkloadUpdate<'_> {
+    pub(super) fn has_no_changes(&self) -> bool {
         self.objects.is_empty()
             && self.secrets.is_empty()
             && self.relocation.is_none()
-            && !is_replaced(self.old, self.new)
+            && !is_different_object(self.old, self.new)
     }
 
     /// Returns true if the workload's controller replaces the Pods.
-    pub(super) fn rolls_out(&self) -> bool {
-        let mut inputs =
-            self.list_new_files().map(|file| &file.name).chain(self.secrets.iter().map(|secret| &secret.name));
-        (self.has_new_template() || self.renames_input || inputs.any(|input| is_reloaded(self.new.object(), input)))
-            && replaces_pods(self.new.object())
+    pub(super) fn triggers_rollout(&self) -> bool {
+        let mut inputs = self
+            .list_changed_startup_config_maps()
+            .map(|file| &file.name)
+            .chain(self.secrets.iter().map(|secret| &secret.name));
+        (self.has_new_pod_template()
+            || self.renames_generated_config_map
+            || inputs.any(|input| is_restarted_by_reloader(self.new.object(), input)))
+            && replaces_pods_on_template_change(self.new.object())
     }
 
-    pub(super) fn describe(
+    pub(super) fn build_change_entry(
         &self,
         file: String,
         before: WorkloadBeforeChange,
         harmful_findings: &[DetailedFinding],
-    ) -> Change {
+    ) -> RedisChange {
         let Self { old, new, .. } = *self;
-        let context = Context { old: Some(&old.workload), ..reading_context() };
-        let scene = scene_of(&context, new).with_state_before_change(Some(before));
+        let context = Context { old: Some(&old.workload), ..context_for_read_only_scene() };
+        let scene = build_scene_for_workload(&context, new).with_state_before_change(Some(before));
         let removal = scene.find_removal_of_old_workload().filter(|_| scene.is_workload_updated_in_place());
         let is_recreated = matches!(&removal, Some(removal) if removal.is_certain());
         let has_pods = [old, new].iter().all(|side| side.workload.replicas.value() != Some(&0));
         let [old_start, new_start] =
             [old, new].map(|side| side.object()["spec"]["ordinals"]["start"].as_u64().unwrap_or(0));
-        let kind = if is_replaced(old, new) || self.relocation.is_some() {
+        let kind = if is_different_object(old, new) || self.relocation.is_some() {
             ChangeKind::Replaced
-        } else if has_pods && (is_recreated || old_start != new_start || self.rolls_out()) {
+        } else if has_pods && (is_recreated || old_start != new_start || self.triggers_rollout()) {
             ChangeKind::Restarted
         } else {
             ChangeKind::Changed
         };
-        let mut change = start_line(new, file, kind);
+        let mut change = new_change_entry(new, file, kind);
         if kind == ChangeKind::Replaced {
             change.replaces = Some(old.name().clone());
-            change.causes = list_identity_changes(old, new, self.relocation);
+            change.causes = describe_identity_changes(old, new, self.relocation);
         } else {
-            change.causes = list_causes(new, &self.objects);
+            change.causes = describe_changed_fields(new, &self.objects);
             change.causes.extend(self.secrets.iter().map(|secret| format!("Secret {}", secret.name.name)));
         }
         if has_pods && !change.restarts {
             change.data = Some(DataOutcome::Untouched);
-            self.add_waiting(&mut change);
+            self.add_changes_pending_restart(&mut change);
         }
-        add_data(&mut change, &scene);
+        set_worst_data_outcome(&mut change, &scene);
         // A workload without Pods has no keys in memory.
         change.data.take_if(|data| *data == DataOutcome::Lost && old.workload.replicas.value() == Some(&0));
         let shares_volume =
             matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown | DataOutcome::NoLongerSaved));
-        if is_replaced(old, new)
+        if is_different_object(old, new)
             && shares_volume
             && !scene.find_removal_of_old_workload().is_some_and(|removal| removal.is_certain())
         {
@@ -129,17 +133,17 @@ impl Update<'_> {
         if scene.find_cause_of_all_pods_stopping().is_some() {
             change.notes.push("all its Pods stop at once, so none takes over".to_owned());
         }
-        add_first_limit(&mut change, &scene);
+        flag_risk_of_first_memory_limit(&mut change, &scene);
         for finding in harmful_findings {
-            add_harm(&mut change, finding);
+            worsen_outcome_for_finding(&mut change, finding);
         }
         change
     }
 
     /// Adds to `change.not_in_effect` the changes that running Pods don't pick up until they restart.
-    fn add_waiting(&self, change: &mut Change) {
-        change.not_in_effect = self.list_new_files().map(describe_neighbour).collect();
-        if self.has_new_template() {
+    fn add_changes_pending_restart(&self, change: &mut RedisChange) {
+        change.not_in_effect = self.list_changed_startup_config_maps().map(describe_changed_object).collect();
+        if self.has_new_pod_template() {
             change.not_in_effect.push("the Pod template".to_owned());
         }
         for secret in self.secrets.iter().filter(|secret| secret.effect > SecretEffect::Unread) {
@@ -153,16 +157,16 @@ impl Update<'_> {
         change.notes.push(format!("{condition} running servers keep the old one and refuse each client that restarts"));
     }
 
-    fn has_new_template(&self) -> bool {
-        self.objects.iter().any(|object| object.name == *self.new.name() && changes_template(self.new, object))
+    fn has_new_pod_template(&self) -> bool {
+        self.objects.iter().any(|object| object.name == *self.new.name() && changes_pod_template(self.new, object))
     }
 
-    fn list_new_files(&self) -> impl Iterator<Item = &ChangedObject> {
-        self.objects.iter().filter(|object| is_read_at_start(object, self.new))
+    fn list_changed_startup_config_maps(&self) -> impl Iterator<Item = &ChangedObject> {
+        self.objects.iter().filter(|object| is_config_map_read_at_start(object, self.new))
     }
 }
 
-fn changes_template(workload: &ManifestWorkload, workload_object: &ChangedObject) -> bool {
+fn changes_pod_template(workload: &ManifestWorkload, workload_object: &ChangedObject) -> bool {
     match workload.component() {
         Some(component) => restarts_component(&workload_object.old, &workload_object.new, component),
         None if workload_object.name.kind == "Pod" => {
@@ -173,7 +177,7 @@ fn changes_template(workload: &ManifestWorkload, workload_object: &ChangedObject
 }
 
 /// Returns true if a new Pod template makes the controller replace the Pods, and false if a user must delete them.
-fn replaces_pods(workload: &Value) -> bool {
+fn replaces_pods_on_template_change(workload: &Value) -> bool {
     let count = |pointer: &str| json::at(workload, pointer).and_then(Value::as_u64);
     text_at(workload, "/spec/updateStrategy/type") != "OnDelete"
         && !matches!(text_at(workload, "/kind"), "ReplicaSet" | "ReplicationController")
@@ -183,7 +187,7 @@ fn replaces_pods(workload: &Value) -> bool {
 
 /// Returns true if `object` is a ConfigMap with a changed key that the server reads at start. Scripts that only probes
 /// and hooks run don't count.
-fn is_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool {
+fn is_config_map_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool {
     if object.name.kind != "ConfigMap" || object.old.is_null() || object.new.is_null() {
         return false;
     }
@@ -199,7 +203,7 @@ fn is_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool
 }
 
 /// Returns true if the workload's annotations make Stakater Reloader restart it when this ConfigMap or Secret changes.
-fn is_reloaded(workload: &Value, config_map_or_secret: &ObjectRef) -> bool {
+fn is_restarted_by_reloader(workload: &Value, config_map_or_secret: &ObjectRef) -> bool {
     let kind = config_map_or_secret.kind.to_ascii_lowercase();
     ["/metadata/annotations", "/spec/template/metadata/annotations"].into_iter().any(|annotations| {
         let read = |key: &str| string_in_map(workload, annotations, key).unwrap_or_default();
@@ -211,7 +215,7 @@ fn is_reloaded(workload: &Value, config_map_or_secret: &ObjectRef) -> bool {
     })
 }
 
-fn list_identity_changes(
+fn describe_identity_changes(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
     relocation: Option<Relocation>,
@@ -231,7 +235,7 @@ fn list_identity_changes(
 
 /// Describes each changed field, those of the Pod template first. Object metadata is listed only if nothing else
 /// changes.
-fn list_causes(workload: &ManifestWorkload, changed: &[ChangedObject]) -> Vec<String> {
+fn describe_changed_fields(workload: &ManifestWorkload, changed: &[ChangedObject]) -> Vec<String> {
     let template = &workload.workload.template;
     let is_metadata = |place: &Pointer| place.as_str().starts_with("/metadata/");
     let has_only_metadata = changed.iter().flat_map(|object| &object.places).all(is_metadata);
@@ -242,9 +246,9 @@ fn list_causes(workload: &ManifestWorkload, changed: &[ChangedObject]) -> Vec<St
         places.sort_by_key(|place| (!place.is_within(&template.key("spec")), !place.is_within(template)));
         for place in &places {
             let cause = if object.name == *workload.name() {
-                describe_place(object, place, template)
+                describe_changed_field(object, place, template)
             } else {
-                describe_neighbour(object)
+                describe_changed_object(object)
             };
             if !causes.contains(&cause) {
                 causes.push(cause);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::side::Side;
+use super::side::ProjectState;
 use crate::engine::list_client_service_names;
 use crate::kubernetes::{Inventory, ObjectRef, format_service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
@@ -12,11 +12,11 @@ use crate::rules::ServicesInOtherReleases;
 
 /// Looks in other overlays and releases for the Services of the old `workload` that are missing from `new_set`, its
 /// manifests after the change. Also lists the clients of each Service that no longer exists anywhere.
-pub(super) fn gather(
+pub(super) fn find_moved_services_and_clients(
     workload: &ManifestWorkload,
     new_set: &ManifestSet,
-    old: &Side,
-    new: &Side,
+    old: &ProjectState,
+    new: &ProjectState,
 ) -> ServicesInOtherReleases {
     let mut elsewhere = ServicesInOtherReleases::default();
     for name in list_client_service_names(&workload.workload, workload.object(), workload.inventory()) {
@@ -24,26 +24,26 @@ pub(super) fn gather(
         if new_set.object(&service).found().is_some() {
             continue;
         }
-        let definitions = count_definitions(new, &service);
-        if definitions > 0 && definitions >= count_definitions(old, &service) {
+        let definitions = count_service_definitions(new, &service);
+        if definitions > 0 && definitions >= count_service_definitions(old, &service) {
             elsewhere.moved_services.push(name);
         } else if definitions == 0 {
             // The Service is defined nowhere now. If another environment still defined it, the clients might belong to
             // that environment.
-            elsewhere.old_clients.extend(list_clients(old, &service));
-            elsewhere.new_clients.extend(list_clients(new, &service));
+            elsewhere.old_clients.extend(list_service_clients(old, &service));
+            elsewhere.new_clients.extend(list_service_clients(new, &service));
         }
     }
     elsewhere
 }
 
-fn count_definitions(side: &Side, service: &ObjectRef) -> usize {
+fn count_service_definitions(side: &ProjectState, service: &ObjectRef) -> usize {
     let defining_sets = side.project.sets().filter(|set| set.object(service).found().is_some());
     let components = side.workloads.iter().filter_map(ManifestWorkload::component);
     defining_sets.count() + components.filter(|component| component.makes(service)).count()
 }
 
-fn list_clients(side: &Side, service: &ObjectRef) -> Vec<Arc<Value>> {
+fn list_service_clients(side: &ProjectState, service: &ObjectRef) -> Vec<Arc<Value>> {
     let key = format_service_key(&service.namespace, &service.name);
     side.project.sets().filter_map(|set| set.clients().get(&key)).flatten().cloned().collect()
 }

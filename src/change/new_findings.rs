@@ -8,24 +8,25 @@ use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
 /// The UID that the official images run the server as.
 const IMAGE_USER: i64 = 999;
 /// The tolerance for comparing `Finding::gap`, the distance of a value from its threshold.
-const TOLERANCE: f64 = 1e-7;
+const GAP_TOLERANCE: f64 = 1e-7;
 
 /// Drops the findings that the old workload already had, in the same or a worse form. Returns how many of them `check`
 /// would show.
-pub(super) fn drop_old(
+pub(super) fn drop_and_count_preexisting_findings(
     decisions: &mut Vec<DetailedFinding>,
     old_decisions: &[DetailedFinding],
     old: &Workload,
     new: &Workload,
 ) -> usize {
-    let compares_gaps = !has_only_more_memory(old, new);
+    let compares_gaps = !is_only_memory_increase(old, new);
     let is_no_worse = |finding: &Finding, earlier: &Finding| {
-        let is_further = compares_gaps && finding.gap > earlier.gap + TOLERANCE * earlier.gap.max(1.0);
+        let is_further = compares_gaps && finding.gap > earlier.gap + GAP_TOLERANCE * earlier.gap.max(1.0);
         finding.severity < earlier.severity || (finding.severity == earlier.severity && !is_further)
     };
     let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.judged.finding).collect();
-    let mut count =
-        decisions.extract_if(.., |decision| is_shown_by_pinning(&decision.judged.finding, old, new)).count();
+    let mut count = decisions
+        .extract_if(.., |decision| is_revealed_by_pinning_image_tag(&decision.judged.finding, old, new))
+        .count();
     // Match by subject (a container or object name) first, and then without it, because the change may rename it.
     for needs_same_subject in [true, false] {
         decisions.retain(|DetailedFinding { judged, .. }| {
@@ -37,7 +38,7 @@ pub(super) fn drop_old(
             });
             let Some(matching_index) = matching_index else { return true };
             earlier.remove(matching_index);
-            count += usize::from(is_shown(judged));
+            count += usize::from(is_shown_in_report(judged));
             false
         });
     }
@@ -46,20 +47,20 @@ pub(super) fn drop_old(
         // A denied finding is kept even if it replaces a worse one, because the webhook would reject the workload.
         judged.action != Action::Deny
             && earlier.iter().any(|resolved_finding| {
-                replaces(&judged.finding, resolved_finding)
+                is_milder_replacement_of(&judged.finding, resolved_finding)
                     && (has_one_server || resolved_finding.subject == judged.finding.subject)
             })
     });
-    count + repairs.filter(|repair| is_shown(&repair.judged)).count()
+    count + repairs.filter(|repair| is_shown_in_report(&repair.judged)).count()
 }
 
-fn is_shown(judged: &Judged) -> bool {
+fn is_shown_in_report(judged: &Judged) -> bool {
     judged.suppressed_by.is_none() && judged.finding.severity > Severity::Info
 }
 
 /// Returns true if `finding` is milder than `resolved_finding`, which the change removed, and is about the same
 /// setting.
-fn replaces(finding: &Finding, resolved_finding: &Finding) -> bool {
+fn is_milder_replacement_of(finding: &Finding, resolved_finding: &Finding) -> bool {
     finding.severity < resolved_finding.severity
         && rules::entry(&finding.rule)
             .is_some_and(|entry| entry.traits.replaces.contains(&resolved_finding.rule.as_str()))
@@ -67,15 +68,17 @@ fn replaces(finding: &Finding, resolved_finding: &Finding) -> bool {
 
 /// Returns true if a finding is about the Redis version, and the change only pins a moving image tag to that version.
 /// The old tag may have pointed to the same version, so the finding is not new.
-fn is_shown_by_pinning(finding: &Finding, old: &Workload, new: &Workload) -> bool {
+fn is_revealed_by_pinning_image_tag(finding: &Finding, old: &Workload, new: &Workload) -> bool {
     let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.traits.harm.is_some());
     let mut containers = old.redis_containers().zip(new.redis_containers());
     !stops_server
-        && containers.any(|(old, new)| finding.at.at == new.at.key("image") && is_pinned_to(&old.image, &new.image))
+        && containers.any(|(old, new)| {
+            finding.at.at == new.at.key("image") && is_more_specific_image_tag(&old.image, &new.image)
+        })
 }
 
 /// Returns true if the new image only makes the old tag more specific, as `7.4.2` does for `7` and for `latest`.
-fn is_pinned_to(old_image: &str, new_image: &str) -> bool {
+fn is_more_specific_image_tag(old_image: &str, new_image: &str) -> bool {
     let [old_image, new_image] = [old_image, new_image].map(|image| image.rsplit('/').next().unwrap_or_default());
     let (name, tag) = old_image.split_once(':').unwrap_or((old_image, ""));
     let numbers = tag.split(|letter: char| !letter.is_ascii_digit() && letter != '.').next().unwrap_or_default();
@@ -85,7 +88,11 @@ fn is_pinned_to(old_image: &str, new_image: &str) -> bool {
 
 /// Drops the findings that the entrypoint of a new image tag may fail to take ownership of a fresh, root-owned volume.
 /// Call this only for a server that keeps its existing volume.
-pub(super) fn drop_fresh_volume(decisions: &mut Vec<DetailedFinding>, old: &Workload, new: &Workload) {
+pub(super) fn drop_fresh_volume_ownership_findings(
+    decisions: &mut Vec<DetailedFinding>,
+    old: &Workload,
+    new: &Workload,
+) {
     for (old, new) in old.servers().zip(new.servers()) {
         let Some(Storage {
             obstacle: Some(Obstacle::OwnedByRoot { user: IMAGE_USER }), volume: Fact::Set(volume), ..
@@ -99,18 +106,18 @@ pub(super) fn drop_fresh_volume(decisions: &mut Vec<DetailedFinding>, old: &Work
         decisions.retain(|DetailedFinding { judged, .. }| {
             judged.finding.at.at != volume.mount
                 || judged.finding.severity == Severity::High
-                || harm_of(&judged.finding) != Some(Harm::FailedStart)
+                || find_harm_of_rule(&judged.finding) != Some(Harm::FailedStart)
         });
     }
 }
 
-fn harm_of(finding: &Finding) -> Option<Harm> {
+fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
     rules::entry(&finding.rule)?.traits.harm
 }
 
 /// Returns true if a memory limit rises, while the request does not fall and maxmemory is unchanged. The gaps between
 /// these values and the limit then grow, but the risk does not.
-fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
+fn is_only_memory_increase(old: &Workload, new: &Workload) -> bool {
     let maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
     let request = |server: &Container| server.memory.request.as_ref().map(|request| request.bytes);
     old.servers().zip(new.servers()).any(|(old, new)| {
@@ -122,7 +129,7 @@ fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
 
 /// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency. Findings of the
 /// rulesets up to `Ruleset::OF_CHANGES` then always count for the exit code.
-pub(super) fn add_harms(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
+pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
     decisions.retain(|DetailedFinding { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED
             || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
@@ -131,7 +138,7 @@ pub(super) fn add_harms(decisions: &mut Vec<DetailedFinding>, harms: Vec<Detaile
     let cuts_off_clients = |DetailedFinding { judged, .. }: &DetailedFinding| {
         judged.finding.severity == Severity::High
             && judged.suppressed_by.is_none()
-            && harm_of(&judged.finding) == Some(Harm::Unreachable)
+            && find_harm_of_rule(&judged.finding) == Some(Harm::Unreachable)
     };
     if harms.iter().any(cuts_off_clients) {
         decisions.retain(|decision| !cuts_off_clients(decision));

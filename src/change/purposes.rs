@@ -1,7 +1,7 @@
 //! Finds a declared purpose (cache, queue or store) that a change removes or weakens. The change is still judged under
 //! the old purpose, so that it can't relax the checks that apply to itself.
 
-use super::side::Side;
+use super::side::ProjectState;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, PurposeDeclaration};
 
@@ -12,11 +12,11 @@ pub(super) struct LostPurpose {
     pub(super) policies: Option<Policies>,
 }
 
-pub(super) fn find_lost_purpose(
+pub(super) fn find_removed_or_weakened_purpose(
     old_workload: &ManifestWorkload,
     new_workload: &ManifestWorkload,
-    old: &Side,
-    new: &Side,
+    old: &ProjectState,
+    new: &ProjectState,
 ) -> Option<LostPurpose> {
     let purpose = old_workload.purpose(old.own_policies)?;
     if !purpose.is_declared() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::differences::RandomPlaces;
+use super::differences::RandomFieldDetector;
 use crate::kubernetes::{
     ChangedKey, ObjectRef, array_at, list_changed_secret_keys, list_refused_changes, lowercase_command_line, text_at,
 };
@@ -30,7 +30,7 @@ pub(super) enum SecretEffect {
 }
 
 /// A container's reference to a Secret, through a variable or a volume.
-struct Reader<'a> {
+struct SecretReference<'a> {
     /// The key that the container reads; empty if it reads all keys.
     key: &'a str,
     /// True if the Pod uses the value as a password, whatever its key is called.
@@ -40,20 +40,20 @@ struct Reader<'a> {
 pub(super) fn list_changed_secrets(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
-    random_places: &RandomPlaces,
+    random_places: &RandomFieldDetector,
 ) -> Vec<ChangedSecret> {
     let mut changed = Vec::new();
-    for (name, references) in list_readers(new) {
+    for (name, references) in index_references_by_secret_name(new) {
         let (Some(old_source), Some(new_source)) = (old.find_secret_source(name), new.find_secret_source(name)) else {
             continue;
         };
         let is_secret = old_source["kind"] == "Secret" && new_source["kind"] == "Secret";
-        let mut keys = list_changed_secret_keys(&as_secret(old_source), &as_secret(new_source));
+        let mut keys = list_changed_secret_keys(&to_comparable_secret(old_source), &to_comparable_secret(new_source));
         let count = keys.len();
-        keys.retain(|key| !random_places.is_random(new.set(), old_source, new_source, &key.at));
+        keys.retain(|key| !random_places.is_random_field(new.set(), old_source, new_source, &key.at));
         let is_only_random = keys.is_empty() && count > 0;
         let is_plain = is_secret && new_source.get("sops").is_none();
-        let effect = match keys.iter().filter_map(|key| find_effect(&references, key)).max() {
+        let effect = match keys.iter().filter_map(|key| classify_changed_key(&references, key)).max() {
             Some(SecretEffect::Password) if !is_plain => SecretEffect::HiddenPassword,
             Some(effect) => effect,
             None if is_secret && !is_only_random && !list_refused_changes(old_source, new_source).is_empty() => {
@@ -67,7 +67,7 @@ pub(super) fn list_changed_secrets(
 }
 
 /// Converts a SealedSecret or an ExternalSecret to a Secret whose `data` changes whenever the source's values do.
-fn as_secret(source: &Value) -> Value {
+fn to_comparable_secret(source: &Value) -> Value {
     match text_at(source, "/kind") {
         "SealedSecret" => json!({"data": source["spec"]["encryptedData"]}),
         "ExternalSecret" => {
@@ -82,14 +82,14 @@ fn as_secret(source: &Value) -> Value {
     }
 }
 
-fn find_effect(references: &[Reader], key: &ChangedKey) -> Option<SecretEffect> {
+fn classify_changed_key(references: &[SecretReference], key: &ChangedKey) -> Option<SecretEffect> {
     let matching = references.iter().filter(|reference| reference.key.is_empty() || reference.key == key.name);
-    let is_password = matching.map(|reference| reference.is_password).max()? || names_password(&key.name);
+    let is_password = matching.map(|reference| reference.is_password).max()? || looks_like_password_name(&key.name);
     Some(if is_password { SecretEffect::Password } else { SecretEffect::Setting })
 }
 
 /// Returns the references that the servers, Sentinels and init containers make to Secrets, by Secret name.
-fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Reader<'a>>> {
+fn index_references_by_secret_name<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<SecretReference<'a>>> {
     let object: &Value = workload.object();
     let pod = workload.workload.template.key("spec").find(object).unwrap_or(&Value::Null);
     let mut containers: Vec<&Value> = array_at(pod, "/initContainers").iter().collect();
@@ -98,9 +98,9 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
             containers.extend(container.at.find(object));
         }
     }
-    let mut references: BTreeMap<&str, Vec<Reader>> = BTreeMap::new();
+    let mut references: BTreeMap<&str, Vec<SecretReference>> = BTreeMap::new();
     let mut add = |secret: &'a str, key: &'a str, is_password: bool| {
-        references.entry(secret).or_default().push(Reader { key, is_password });
+        references.entry(secret).or_default().push(SecretReference { key, is_password });
     };
     for container in containers {
         for variable in array_at(container, "/env") {
@@ -124,7 +124,7 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
                     add(name, "", false);
                 }
                 for item in items {
-                    add(name, text_at(item, "/key"), names_password(text_at(item, "/path")));
+                    add(name, text_at(item, "/key"), looks_like_password_name(text_at(item, "/path")));
                 }
             }
         }
@@ -136,10 +136,10 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
 fn is_password_variable(container: &Value, variable_name: &str) -> bool {
     let line = lowercase_command_line(container);
     let mut values = line.split("requirepass").skip(1).filter_map(|rest| rest.split_whitespace().next());
-    names_password(variable_name) || values.any(|value| value.contains(&variable_name.to_ascii_lowercase()))
+    looks_like_password_name(variable_name) || values.any(|value| value.contains(&variable_name.to_ascii_lowercase()))
 }
 
-fn names_password(name: &str) -> bool {
+fn looks_like_password_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     PASSWORD_WORDS.iter().any(|word| name.contains(word))
 }

@@ -8,7 +8,7 @@ use crate::manifests::{
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
 
-pub(crate) struct Side<'a> {
+pub(crate) struct ProjectState<'a> {
     pub(super) project: &'a Project,
     pub(super) policies: &'a Policies,
     /// `policies` with the purposes from this state's own plimsoll.toml, if the run reads its settings from elsewhere.
@@ -21,7 +21,7 @@ pub(crate) struct Side<'a> {
     checkout: Option<&'a BaseCheckout>,
 }
 
-impl<'a> Side<'a> {
+impl<'a> ProjectState<'a> {
     pub(crate) fn new(
         project: &'a Project,
         policies: &'a Policies,
@@ -39,24 +39,24 @@ impl<'a> Side<'a> {
         };
         for gap in project.list_gaps() {
             // Advice is omitted for another checkout, because the settings can't refer to a file there.
-            side.add_unjudged(if checkout.is_some() { gap.diagnostic } else { gap.advise() });
+            side.add_unjudged_input(if checkout.is_some() { gap.diagnostic } else { gap.advise() });
         }
         side
     }
 
     /// Marks as unjudged the releases that mention Redis and fail to render in this state but not in `other`. Such a
     /// release may have run a server.
-    pub(super) fn add_failed_releases(&mut self, other: &Side) {
+    pub(super) fn mark_failed_releases_as_unjudged(&mut self, other: &ProjectState) {
         let (own, others) = (&self.project.unjudged, &other.project.unjudged);
         for (title, input) in own.list_doubtful_releases() {
             if own.count_releases(title) > others.count_releases(title) {
-                self.add_unjudged(input.clone());
+                self.add_unjudged_input(input.clone());
             }
         }
     }
 
-    fn add_unjudged(&mut self, mut input: Diagnostic) {
-        input.file = input.file.map(|file| self.name_file(&file).into());
+    fn add_unjudged_input(&mut self, mut input: Diagnostic) {
+        input.file = input.file.map(|file| self.display_path_in_working_tree(&file).into());
         if let Some(checkout) = self.checkout.filter(|checkout| checkout.is_temporary) {
             input.message = checkout.rename_paths_in(&input.message);
             input.help = input.help.map(|help| match checkout.rename_paths_in(&help) {
@@ -72,61 +72,70 @@ impl<'a> Side<'a> {
     }
 
     /// Returns the path that identifies a workload's environment: its overlay, release or chart, or else its own file.
-    pub(super) fn file_of(&self, workload: &ManifestWorkload) -> String {
-        self.name_file(workload.anchor_file())
+    pub(super) fn display_environment_file(&self, workload: &ManifestWorkload) -> String {
+        self.display_path_in_working_tree(workload.anchor_file())
     }
 
     /// Returns the folder of a deployer, such as an Argo CD Application. The folder distinguishes deployers that have
     /// the same name in different clusters.
-    pub(super) fn folder_of(&self, deployer: Owner) -> String {
-        Path::new(&self.name_file(&deployer.document.file)).with_file_name("").display().to_string()
+    pub(super) fn display_deployer_folder(&self, deployer: Owner) -> String {
+        Path::new(&self.display_path_in_working_tree(&deployer.document.file)).with_file_name("").display().to_string()
     }
 
-    pub(super) fn name_file(&self, file: &str) -> String {
+    pub(super) fn display_path_in_working_tree(&self, file: &str) -> String {
         let file = Path::new(file);
         let named = self.checkout.and_then(|checkout| checkout.name_in_working_tree(file));
         named.unwrap_or_else(|| name_from_here(file)).display().to_string()
     }
 
     /// Returns the manifests rendered from `file`, or the plain manifests if `file` has no rendering.
-    pub(super) fn find_set(&self, file: &str) -> &'a ManifestSet {
+    pub(super) fn find_manifests_for_file(&self, file: &str) -> &'a ManifestSet {
         let mut renderings = self.project.renderings.iter();
         renderings
-            .find(|set| set.anchor_file().is_some_and(|anchor| self.name_file(anchor) == file))
+            .find(|set| set.anchor_file().is_some_and(|anchor| self.display_path_in_working_tree(anchor) == file))
             .unwrap_or(&self.project.plain)
     }
 
     /// Returns true if a workload that only `other` has, in `file`, may also exist in an input that this state could
     /// not read.
-    pub(super) fn may_hide(&self, file: &str, other: &Side) -> bool {
+    pub(super) fn may_have_workload_in_unread_input(&self, file: &str, other: &ProjectState) -> bool {
         let is_only_here = |input: &Diagnostic| other.unjudged.iter().all(|shared| shared.file != input.file);
         let notes = self.project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Skipped]);
         let mut skipped_files = notes.iter().filter_map(|input| input.file.as_deref());
         self.unjudged.iter().any(|input| input.file.as_deref() == Some(file) || is_only_here(input))
-            || skipped_files.any(|unrendered| self.name_file(unrendered) == file)
+            || skipped_files.any(|unrendered| self.display_path_in_working_tree(unrendered) == file)
     }
 }
 
 /// Returns a diagnostic if a release changes its chart, and one side was rendered with a substitute chart version.
-pub(super) fn find_stand_in(old: &ManifestWorkload, new: &ManifestWorkload) -> Option<Diagnostic> {
+pub(super) fn warn_if_update_used_substitute_chart(
+    old: &ManifestWorkload,
+    new: &ManifestWorkload,
+) -> Option<Diagnostic> {
     if old.assuming() == new.assuming() {
         return None;
     }
     let assumption_text = [new, old].into_iter().find(|workload| workload.has_stand_in())?.assuming()?;
-    Some(describe_stand_in(new, &assumption_text))
+    Some(make_substitute_chart_diagnostic(new, &assumption_text))
 }
 
 /// Returns a diagnostic if a workload seems new, but the old state was rendered with a substitute chart. The real old
 /// chart may have run a server that the change now removes.
-pub(super) fn find_stand_in_before(created: &ManifestWorkload, old: &Side, new: &Side) -> Option<Diagnostic> {
-    let file = new.file_of(created);
-    let kept = [created.set(), new.find_set(&file)].map(|set| created.list_stand_ins_in(set)).concat();
-    let assumption =
-        created.list_stand_ins_in(old.find_set(&file)).into_iter().find(|assumption| !kept.contains(assumption))?;
-    Some(describe_stand_in(created, &format!("assuming {assumption}")))
+pub(super) fn warn_if_old_state_used_substitute_chart(
+    created: &ManifestWorkload,
+    old: &ProjectState,
+    new: &ProjectState,
+) -> Option<Diagnostic> {
+    let file = new.display_environment_file(created);
+    let kept = [created.set(), new.find_manifests_for_file(&file)].map(|set| created.list_stand_ins_in(set)).concat();
+    let assumption = created
+        .list_stand_ins_in(old.find_manifests_for_file(&file))
+        .into_iter()
+        .find(|assumption| !kept.contains(assumption))?;
+    Some(make_substitute_chart_diagnostic(created, &format!("assuming {assumption}")))
 }
 
-fn describe_stand_in(new: &ManifestWorkload, assumption_text: &str) -> Diagnostic {
+fn make_substitute_chart_diagnostic(new: &ManifestWorkload, assumption_text: &str) -> Diagnostic {
     let message = format!("its chart changes, but one side is rendered {assumption_text}");
     Diagnostic::of_file(new.anchor_file(), message).with_help("pass --allow-download, or both versions with --charts")
 }

@@ -8,15 +8,16 @@ use crate::manifests::{ManifestWorkload, locate_values_in_manifests};
 use crate::report::TextEdit;
 
 /// A scalar value that a fix replaces, with the new text.
-struct Replacement {
+struct ScalarReplacement {
     at: Place,
     text: String,
 }
 
 /// Returns the text edits of each finding, in the order of `judged`. A fix that does more than replace values gets
 /// none, because the user must decide where to add a line and how to format it.
-pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<TextEdit>> {
-    let replacements: Vec<Vec<Replacement>> = judged.iter().map(|(_, judged)| collect_replacements(judged)).collect();
+pub(crate) fn list_text_edits_per_finding(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<TextEdit>> {
+    let replacements: Vec<Vec<ScalarReplacement>> =
+        judged.iter().map(|(_, judged)| list_scalar_replacements(judged)).collect();
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     for ((workload, _), replacements) in judged.iter().zip(&replacements) {
         wanted.extend(replacements.iter().map(|replacement| (*workload, &replacement.at)));
@@ -36,7 +37,7 @@ pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<Tex
 }
 
 /// Lists the scalar values that a finding's patches replace; empty if the patches do anything else.
-fn collect_replacements(judged: &Judged) -> Vec<Replacement> {
+fn list_scalar_replacements(judged: &Judged) -> Vec<ScalarReplacement> {
     let mut replacements = Vec::new();
     for patch in &judged.patches {
         for operation in &patch.patch {
@@ -46,7 +47,7 @@ fn collect_replacements(judged: &Judged) -> Vec<Replacement> {
             };
             let at = Place::new(patch.object.clone(), Pointer::new(replaced.path.as_str()));
             // A JSON scalar is also valid YAML, so the text suits both file formats.
-            replacements.push(Replacement { at, text: replaced.value.to_string() });
+            replacements.push(ScalarReplacement { at, text: replaced.value.to_string() });
         }
     }
     replacements

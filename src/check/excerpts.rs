@@ -6,45 +6,45 @@ use std::path::Path;
 
 use crate::kubernetes::Place;
 use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file};
-use crate::report::{Excerpts, WantedExcerpt, take_excerpts};
+use crate::report::{ExcerptRequest, Excerpts, extract_source_excerpts};
 use crate::yaml::{Location, decode};
 
 /// The source lines to read, grouped by file, so that each file is read once.
 #[derive(Default)]
 pub(super) struct ExcerptReader<'a> {
-    files: BTreeMap<&'a str, SourceFile<'a>>,
+    files: BTreeMap<&'a str, ExcerptSourceFile<'a>>,
 }
 
-struct SourceFile<'a> {
+struct ExcerptSourceFile<'a> {
     name: &'a str,
     /// Any workload and place in this file. They give access to the file's text if it is not on disk.
     place: (&'a ManifestWorkload<'a>, &'a Place),
-    wanted: Vec<WantedExcerpt<'a>>,
+    wanted: Vec<ExcerptRequest<'a>>,
 }
 
 impl<'a> ExcerptReader<'a> {
     /// Requests the source line at `location`, which `read_all_excerpts` reads later.
-    pub(super) fn add(
+    pub(super) fn request_excerpt(
         &mut self,
         place: (&'a ManifestWorkload<'a>, &'a Place),
         location: &'a Location,
         quoted: Option<&'a str>,
     ) {
         let name = &*location.file;
-        let file = self.files.entry(name).or_insert_with(|| SourceFile { name, place, wanted: Vec::new() });
-        file.wanted.push(WantedExcerpt { location, quoted });
+        let file = self.files.entry(name).or_insert_with(|| ExcerptSourceFile { name, place, wanted: Vec::new() });
+        file.wanted.push(ExcerptRequest { location, quoted });
     }
 
     /// Reads the requested source lines from all files. A file that can't be read again gives no excerpts.
-    pub(super) fn read(self) -> Excerpts {
-        let files: Vec<SourceFile> = self.files.into_values().collect();
-        let excerpts = map_in_parallel(&files, |file| Some(take_excerpts(&file.text()?, &file.wanted)));
+    pub(super) fn read_all_excerpts(self) -> Excerpts {
+        let files: Vec<ExcerptSourceFile> = self.files.into_values().collect();
+        let excerpts = map_in_parallel(&files, |file| Some(extract_source_excerpts(&file.read_text()?, &file.wanted)));
         excerpts.into_iter().flatten().flatten().collect()
     }
 }
 
-impl<'a> SourceFile<'a> {
-    fn text(&self) -> Option<Cow<'a, str>> {
+impl<'a> ExcerptSourceFile<'a> {
+    fn read_text(&self) -> Option<Cow<'a, str>> {
         let (workload, place) = self.place;
         let path = Path::new(self.name);
         if self.name != STDIN && path.is_file() {

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::edits::find_edits;
+use super::edits::list_text_edits_per_finding;
 use super::excerpts::ExcerptReader;
-use super::newer_ruleset::add_newer_actions;
+use super::newer_ruleset::note_actions_under_newer_rulesets;
 use crate::engine::{self, DetailedFinding};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
@@ -24,7 +24,7 @@ struct JudgedWorkload<'a> {
 
 /// The amount of source information that a report has for each finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Detail {
+pub(crate) enum SourceDetail {
     /// Only the file and line of each finding.
     Places,
     /// The locations, the text edits of the fixes, and the memory that the fixes add.
@@ -36,38 +36,38 @@ pub(crate) enum Detail {
 }
 
 /// Adds workloads to a report. `findings` has one list for each workload, in the same order.
-pub(crate) fn add_workloads(
+pub(crate) fn add_workloads_to_report(
     report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
     findings: Vec<Vec<DetailedFinding>>,
     policies: &Policies,
-    detail: Detail,
+    detail: SourceDetail,
 ) {
     report.ruleset = policies.newest_ruleset();
-    if matches!(detail, Detail::Edits | Detail::All) {
+    if matches!(detail, SourceDetail::Edits | SourceDetail::All) {
         report.namespaces.extend(measure_creation(policies, &workloads, &findings));
     }
-    let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(to_checked).collect();
-    add_newer_actions(&mut findings, &workloads, policies);
+    let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(into_checked_findings).collect();
+    note_actions_under_newer_rulesets(&mut findings, &workloads, policies);
     let mut judged_workloads = Vec::with_capacity(workloads.len());
     for (workload, findings) in workloads.into_iter().zip(findings) {
         let root = Place::new(workload.name().clone(), Pointer::root());
         judged_workloads.push(JudgedWorkload { workload, root, findings });
     }
-    let locations = locate_all(&judged_workloads);
+    let locations = locate_workloads_and_findings(&judged_workloads);
     report.excerpts.extend(collect_excerpts(&judged_workloads, &locations, detail));
     let mut locations = locations.into_iter();
-    let mut edits = collect_edits(&judged_workloads, detail).into_iter();
+    let mut edits = collect_text_edits(&judged_workloads, detail).into_iter();
 
     for JudgedWorkload { workload, findings, .. } in judged_workloads {
         let spot = locations.next().flatten();
         let purpose = workload.purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        report.has_idle_purpose |=
+        report.has_ignored_purpose |=
             purpose.is_some() && !ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
         let mut located = Vec::with_capacity(findings.len());
         for finding in findings {
-            let finding = with_locations(finding, &mut locations);
+            let finding = assign_next_locations(finding, &mut locations);
             located.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..finding });
         }
         let mut checked = CheckedWorkload {
@@ -80,7 +80,7 @@ pub(crate) fn add_workloads(
             is_rendered: workload.is_rendered(),
             is_generated: false,
             findings: located,
-            workload: model_among_others(workload),
+            workload: into_model_with_detected_topology(workload),
         };
         checked.workload.drop_probes_and_config_files();
         report.workloads.push(checked);
@@ -88,12 +88,12 @@ pub(crate) fn add_workloads(
 }
 
 /// Returns a flat list of source locations: for each workload its own, followed by those of its findings' places.
-fn locate_all(workloads: &[JudgedWorkload]) -> Vec<Option<Location>> {
+fn locate_workloads_and_findings(workloads: &[JudgedWorkload]) -> Vec<Option<Location>> {
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     let mut whole_objects = Vec::new();
     for JudgedWorkload { workload, root, findings } in workloads {
         wanted.push((workload, root));
-        for place in findings.iter().flat_map(|checked| places(checked.finding())) {
+        for place in findings.iter().flat_map(|checked| list_places_of_finding(checked.finding())) {
             if workload.is_rendered() && place.at == Pointer::root() {
                 whole_objects.push(wanted.len());
             }
@@ -113,7 +113,7 @@ fn locate_all(workloads: &[JudgedWorkload]) -> Vec<Option<Location>> {
 
 /// Converts a workload into the model for the report. A master gets the topology `Replication` if other workloads
 /// replicate from it.
-pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
+pub(crate) fn into_model_with_detected_topology(workload: ManifestWorkload) -> Box<Workload> {
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let is_master = Scene::new(&context, &workload.workload, workload.object(), workload.inventory())
         .is_standalone_with_external_replicas();
@@ -125,26 +125,26 @@ pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
 }
 
 /// Judges a running server that has no Kubernetes object.
-pub(crate) fn report_server(server: Workload, policies: &Policies) -> CheckedWorkload {
+pub(crate) fn judge_server_without_object(server: Workload, policies: &Policies) -> CheckedWorkload {
     let judged = engine::judge(policies, &server, &Value::Null, &Snapshot::new());
-    CheckedWorkload::new(Box::new(server), to_checked(judged))
+    CheckedWorkload::new(Box::new(server), into_checked_findings(judged))
 }
 
 /// Returns the text edits of each finding's fix, in order; empty if `detail` asks for no edits.
-fn collect_edits(workloads: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
-    if matches!(detail, Detail::Places | Detail::Excerpts) {
+fn collect_text_edits(workloads: &[JudgedWorkload], detail: SourceDetail) -> Vec<Vec<TextEdit>> {
+    if matches!(detail, SourceDetail::Places | SourceDetail::Excerpts) {
         return Vec::new();
     }
     let judged = workloads.iter().flat_map(|judged_workload| {
-        judged_workload.findings.iter().map(move |checked| (&judged_workload.workload, &checked.weighed.judged))
+        judged_workload.findings.iter().map(move |checked| (&judged_workload.workload, &checked.detailed.judged))
     });
-    find_edits(&judged.collect::<Vec<_>>())
+    list_text_edits_per_finding(&judged.collect::<Vec<_>>())
 }
 
 /// Reads the source lines of all findings. `locations` has, for each workload, its own location and then those of its
 /// findings.
-fn collect_excerpts(workloads: &[JudgedWorkload], locations: &[Option<Location>], detail: Detail) -> Excerpts {
-    if matches!(detail, Detail::Places | Detail::Edits) {
+fn collect_excerpts(workloads: &[JudgedWorkload], locations: &[Option<Location>], detail: SourceDetail) -> Excerpts {
+    if matches!(detail, SourceDetail::Places | SourceDetail::Edits) {
         return Excerpts::new();
     }
     let mut reader = ExcerptReader::default();
@@ -152,23 +152,23 @@ fn collect_excerpts(workloads: &[JudgedWorkload], locations: &[Option<Location>]
     for JudgedWorkload { workload, findings, .. } in workloads {
         locations.next();
         for finding in findings.iter().map(CheckedFinding::finding) {
-            for (place, location) in places(finding).zip(&mut locations) {
+            for (place, location) in list_places_of_finding(finding).zip(&mut locations) {
                 if let Some(location) = location {
-                    reader.add((workload, place), location, finding.quoted.as_deref());
+                    reader.request_excerpt((workload, place), location, finding.quoted.as_deref());
                 }
             }
         }
     }
-    reader.read()
+    reader.read_all_excerpts()
 }
 
 /// Lists the places of a finding: the main place first, then the related places.
-pub(super) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
+pub(super) fn list_places_of_finding(finding: &Finding) -> impl Iterator<Item = &Place> {
     std::iter::once(&finding.at).chain(finding.related.iter().map(|related| &related.place))
 }
 
 /// Sets the source locations of a finding, by taking one item from `locations` for each of its places.
-pub(super) fn with_locations(
+pub(super) fn assign_next_locations(
     mut finding: CheckedFinding,
     locations: &mut impl Iterator<Item = Option<Location>>,
 ) -> CheckedFinding {
@@ -179,13 +179,14 @@ pub(super) fn with_locations(
     finding
 }
 
-fn to_checked(findings: Vec<impl Into<DetailedFinding>>) -> Vec<CheckedFinding> {
+fn into_checked_findings(findings: Vec<impl Into<DetailedFinding>>) -> Vec<CheckedFinding> {
     findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
 }
 
 /// Returns a finding for each exception that is expired, about to expire or unused.
-pub(crate) fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
+pub(crate) fn list_findings_on_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|finding| &finding.weighed.judged));
-    to_checked(judged)
+    let judged =
+        engine::exception_findings(policies, workloads, report.all_findings().map(|finding| &finding.detailed.judged));
+    into_checked_findings(judged)
 }

@@ -10,11 +10,11 @@ use crate::yaml::Diagnostic;
 
 /// Returns a note for each finding that an `[[ignore]]` entry fails to suppress under an older ruleset, although the
 /// entry lists the finding's file.
-pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[IgnoredRule]) -> Vec<Diagnostic> {
+pub(crate) fn warn_about_ineffective_ignores(report: &RunReport, entries: &[IgnoredRule]) -> Vec<Diagnostic> {
     let ruleset = Ruleset::oldest_that_enables(should_match_ignore_paths_against_finding_file);
     let mut notes = Vec::new();
     for workload in &report.workloads {
-        for finding in workload.findings.iter().filter(|finding| finding.counts()) {
+        for finding in workload.findings.iter().filter(|finding| finding.is_unsuppressed()) {
             let (Some(workload_spot), Some(spot)) = (&workload.spot, &finding.spot) else { continue };
             let rule = &finding.finding().rule;
             let mut of_rule = entries.iter().filter(|entry| ignore_item_matches_rule(&entry.rule, rule));

@@ -12,7 +12,10 @@ mod newer_ruleset;
 mod project;
 mod rehearsal;
 
-pub(crate) use self::findings::{Detail, add_workloads, check_exceptions, model_among_others, report_server};
-pub(crate) use self::ignores::find_missed_ignores;
-pub(crate) use self::project::{ProjectCheck, locate_exceptions};
-pub(crate) use self::rehearsal::{can_rehearse, rehearse_fix};
+pub(crate) use self::findings::{
+    SourceDetail, add_workloads_to_report, into_model_with_detected_topology, judge_server_without_object,
+    list_findings_on_exceptions,
+};
+pub(crate) use self::ignores::warn_about_ineffective_ignores;
+pub(crate) use self::project::{ProjectCheck, list_located_findings_on_exceptions};
+pub(crate) use self::rehearsal::{can_dry_run_fix, count_fixes_by_dry_run};

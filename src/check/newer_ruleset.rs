@@ -3,7 +3,7 @@
 use crate::engine::Judged;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, ShownAdvice, Target};
-use crate::report::{CheckedFinding, NewerAction};
+use crate::report::{CheckedFinding, NewerRulesetAction};
 use crate::rules::Ruleset;
 
 /// Notes on each finding the stronger action that a newer ruleset would give it. `findings` has one list for each
@@ -11,44 +11,45 @@ use crate::rules::Ruleset;
 ///
 /// The workloads are judged again, because the policy's action is not enough: a finding on an assumed fact is never
 /// denied, and a fix may not apply.
-pub(super) fn add_newer_actions(
+pub(super) fn note_actions_under_newer_rulesets(
     findings: &mut [Vec<CheckedFinding>],
     workloads: &[ManifestWorkload],
     policies: &Policies,
 ) {
     for ruleset in Ruleset::AFTER_FIRST {
         let mut concerned: Vec<_> = workloads.iter().zip(findings.iter_mut()).collect();
-        concerned.retain(|(_, findings)| findings.iter().any(|finding| waits_for(finding, ruleset)));
+        concerned.retain(|(_, findings)| findings.iter().any(|finding| is_action_raised_by_ruleset(finding, ruleset)));
         if concerned.is_empty() {
             continue;
         }
         let raised = policies.with_ruleset_raised_to(ruleset).with_shown_advice(ShownAdvice::None);
         let stronger: Vec<Vec<Option<Action>>> = map_in_parallel(&concerned, |(workload, findings)| {
             let judged = workload.judge(&raised);
-            findings.iter().map(|finding| find_stronger(finding, &judged)).collect()
+            findings.iter().map(|finding| find_stronger_action(finding, &judged)).collect()
         });
         for ((workload, findings), actions) in concerned.into_iter().zip(stronger) {
             let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
             let source = policies.ruleset_source(policy);
             for (finding, action) in findings.iter_mut().zip(actions) {
-                if waits_for(finding, ruleset)
+                if is_action_raised_by_ruleset(finding, ruleset)
                     && let Some(action) = action
                 {
-                    finding.newer = Some(NewerAction { action, ruleset, source, is_pinned: policy.ruleset.is_some() });
+                    finding.newer_action =
+                        Some(NewerRulesetAction { action, ruleset, source, is_pinned: policy.ruleset.is_some() });
                 }
             }
         }
     }
 }
 
-fn waits_for(finding: &CheckedFinding, ruleset: Ruleset) -> bool {
-    finding.weighed.fail_adjustments.ruleset_to_raise == Some(ruleset)
+fn is_action_raised_by_ruleset(finding: &CheckedFinding, ruleset: Ruleset) -> bool {
+    finding.detailed.fail_adjustments.ruleset_to_raise == Some(ruleset)
 }
 
 /// Returns the action that `finding` has in `under_newer_ruleset`, if it is stronger than the current action.
-fn find_stronger(finding: &CheckedFinding, under_newer_ruleset: &[Judged]) -> Option<Action> {
+fn find_stronger_action(finding: &CheckedFinding, under_newer_ruleset: &[Judged]) -> Option<Action> {
     let same = under_newer_ruleset
         .iter()
-        .rfind(|judged| judged.finding.is_same(finding.finding()) && judged.action > finding.action())?;
+        .rfind(|judged| judged.finding.is_same(finding.finding()) && judged.action > finding.webhook_action())?;
     Some(same.action)
 }

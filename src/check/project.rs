@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
-use super::findings::{Detail, add_workloads, check_exceptions, places, with_locations};
+use super::findings::{
+    SourceDetail, add_workloads_to_report, assign_next_locations, list_findings_on_exceptions, list_places_of_finding,
+};
 use super::fix_preview::preview_fixes;
-use crate::change::Compared;
+use crate::change::ComparisonResult;
 use crate::engine::DetailedFinding;
 use crate::manifests::{
     ManifestWorkload, Manifests, MessageLevel, Project, ReachedWorkloads, judge_workloads, locate_places,
@@ -16,12 +18,12 @@ use crate::report::{CheckedFinding, RunReport};
 pub(crate) struct ProjectCheck<'a> {
     pub(crate) project: &'a Project,
     pub(crate) policies: &'a Policies,
-    pub(crate) detail: Detail,
+    pub(crate) detail: SourceDetail,
 }
 
 impl<'a> ProjectCheck<'a> {
     /// Returns all workloads of the project; with `--changed`, only the workloads that a changed file affects.
-    pub(crate) fn find_workloads(&self) -> Vec<ManifestWorkload<'a>> {
+    pub(crate) fn list_workloads_to_check(&self) -> Vec<ManifestWorkload<'a>> {
         let mut workloads: Vec<_> =
             self.project.sets().flat_map(|set| set.workloads_under(Some(self.policies))).collect();
         if let Some(reached) = ReachedWorkloads::new(self.project, self.policies) {
@@ -32,10 +34,10 @@ impl<'a> ProjectCheck<'a> {
 
     /// Judges the workloads and builds the report. If source lines are wanted, it also notes the fixes that `plimsoll
     /// fix` would try on `paths`.
-    pub(crate) fn report(&self, workloads: Vec<ManifestWorkload>, paths: &[PathBuf]) -> RunReport {
+    pub(crate) fn judge_and_build_report(&self, workloads: Vec<ManifestWorkload>, paths: &[PathBuf]) -> RunReport {
         let previews = match self.detail {
-            Detail::Excerpts | Detail::All => preview_fixes(&workloads, self.policies, paths),
-            Detail::Places | Detail::Edits => Vec::new(),
+            SourceDetail::Excerpts | SourceDetail::All => preview_fixes(&workloads, self.policies, paths),
+            SourceDetail::Places | SourceDetail::Edits => Vec::new(),
         };
         let mut findings = judge_workloads(self.policies, &workloads);
         if let Some(reached) = ReachedWorkloads::new(self.project, self.policies) {
@@ -46,13 +48,13 @@ impl<'a> ProjectCheck<'a> {
         }
         let mut report = self.build_report(workloads, findings);
         for (preview, workload) in previews.into_iter().zip(&mut report.workloads) {
-            preview.add_to(workload);
+            preview.copy_into_checked_workload(workload);
         }
         report
     }
 
     /// Builds the report of `check --before` from the comparison of the old and the new manifests.
-    pub(crate) fn report_change(&self, mut compared: Compared) -> RunReport {
+    pub(crate) fn build_comparison_report(&self, mut compared: ComparisonResult) -> RunReport {
         compared.comparison.unchanged_not_judged = self.project.unjudged.list_unchanged();
         RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
     }
@@ -60,26 +62,26 @@ impl<'a> ProjectCheck<'a> {
     fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<DetailedFinding>>) -> RunReport {
         let Self { project, policies, detail } = *self;
         let mut report = RunReport { objects: project.objects(), ..RunReport::default() };
-        add_workloads(&mut report, workloads, findings, policies, detail);
-        report.find_excluded(policies, &WebhookNamespaceSelectors::default());
+        add_workloads_to_report(&mut report, workloads, findings, policies, detail);
+        report.record_excluded_namespaces(policies, &WebhookNamespaceSelectors::default());
         let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
-        report.add_unread(&errors, errors.len());
-        report.add_unjudged(project.unjudged.list_passed_over());
+        report.add_unreadable_inputs(&errors, errors.len());
+        report.add_unjudged_inputs(project.unjudged.list_passed_over());
         for set in project.sets() {
-            report.add_unread(&set.diagnostics, set.unread_redis);
-            report.add_unjudged(set.list_passed_over());
+            report.add_unreadable_inputs(&set.diagnostics, set.unread_redis);
+            report.add_unjudged_inputs(set.list_passed_over());
         }
         report
     }
 }
 
 /// Lists the findings on exceptions, each with its source location in `exception_files`.
-pub(crate) fn locate_exceptions(
+pub(crate) fn list_located_findings_on_exceptions(
     policies: &Policies,
     report: &RunReport,
     exception_files: &[PathBuf],
 ) -> Vec<CheckedFinding> {
-    let findings = check_exceptions(policies, report);
+    let findings = list_findings_on_exceptions(policies, report);
     if findings.is_empty() {
         return findings;
     }
@@ -87,11 +89,11 @@ pub(crate) fn locate_exceptions(
     let mut located = Vec::with_capacity(findings.len());
     for finding in findings {
         let mut locations = Vec::new();
-        for place in places(finding.finding()) {
+        for place in list_places_of_finding(finding.finding()) {
             let document = documents.iter().find(|document| document.name == place.object);
             locations.push(document.and_then(|document| locate_places(&[(document, place)]).pop()));
         }
-        located.push(with_locations(finding, &mut locations.into_iter()));
+        located.push(assign_next_locations(finding, &mut locations.into_iter()));
     }
     located
 }

@@ -7,13 +7,13 @@ use clap::Args;
 
 use super::args::cluster::{ClusterArgs, block_on};
 use super::args::cluster_settings::ClusterSettingsArgs;
-use super::args::live::{LiveObjects, LiveScope};
+use super::args::live::{ClusterObjectsRead, ClusterWorkloadScope};
 use super::args::policies::PolicyArgs;
 use super::args::running::AccessArgs;
 use super::args::workload::WorkloadName;
-use super::failure::Failure;
-use super::output::{print, print_report};
-use super::progress::{self, Progress};
+use super::failure::CliError;
+use super::output::{print_report, print_to_stdout};
+use super::progress::{self, ProgressGuard};
 use crate::adopt::{Plan, PlanOptions, Timing};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
@@ -69,18 +69,18 @@ pub(crate) struct Adopt {
 
 impl Adopt {
     /// Makes the plan, carries it out under `--apply` or `--undo`, and prints the servers' resulting state.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let writes = self.apply || self.undo;
         if writes && !self.yes && !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
             let (flag, first) =
                 if self.undo { ("--undo", "") } else { ("--apply", "read the plan without --apply, then ") };
-            return Err(Failure::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "{flag} asks before it writes, and there is no terminal; {first}add --yes"
             )));
         }
-        let (access, mut credentials) = self.access.read()?;
+        let (access, mut credentials) = self.access.load_tls_and_credentials()?;
         credentials.reads_secrets = self.live_secrets;
-        let (mut plan, is_complete) = self.make_plan(&access, &credentials)?;
+        let (mut plan, is_complete) = self.make_plan_and_check_completeness(&access, &credentials)?;
         let timing = if self.now { Timing::Now } else { Timing::AtRollout };
         let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
         if self.apply && !self.undo {
@@ -94,16 +94,20 @@ impl Adopt {
         if writes && let Some(change) = change {
             if self.yes {
                 print_progress(&format!("{change}:"));
-            } else if !confirm(&plan, &change).map_err(|error| Failure::Run(format!("can't ask: {error}")))? {
-                return Err(Failure::Run("nothing was changed".to_owned()));
+            } else if !show_plan_and_ask_confirmation(&plan, &change)
+                .map_err(|error| CliError::Run(format!("can't ask: {error}")))?
+            {
+                return Err(CliError::Run("nothing was changed".to_owned()));
             }
             block_on(async {
-                let (survey, reader) = self.connect(&access, &credentials).await?;
+                let (survey, reader) = self.connect_to_cluster(&access, &credentials).await?;
                 if self.undo {
                     plan.undo(&survey, &reader, &print_progress).await;
                     return Ok(());
                 }
-                plan.apply(&survey, &reader, timing, &print_progress).await.map_err(|error| pods_unlisted(&error))
+                plan.apply(&survey, &reader, timing, &print_progress)
+                    .await
+                    .map_err(|error| to_pod_listing_failure(&error))
             })?;
         }
         print_report(self.output, &plan)?;
@@ -111,42 +115,54 @@ impl Adopt {
     }
 
     /// Returns the adoption plan, and true if all kinds of workloads could be listed.
-    fn make_plan(&self, access: &Access, credentials: &Credentials) -> Result<(Plan, bool), Failure> {
+    fn make_plan_and_check_completeness(
+        &self,
+        access: &Access,
+        credentials: &Credentials,
+    ) -> Result<(Plan, bool), CliError> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
-        let policies = self.settings.load(&self.policies)?;
-        let _progress = Progress::start();
-        let scope = LiveScope {
+        let policies = self.settings.load_local_policies(&self.policies)?;
+        let _progress = ProgressGuard::start();
+        let scope = ClusterWorkloadScope {
             namespaces: Vec::from_iter(self.namespace.clone()),
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        let LiveObjects { set, is_complete, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
-        let (policies, settings) = policies.beside(installed.as_ref(), &set);
+        let ClusterObjectsRead { set, is_complete, namespace, installed, .. } =
+            ClusterObjectsRead::read_from_cluster(&self.cluster, scope)?;
+        let (policies, settings) = policies.merge_with_cluster_settings(installed.as_ref(), &set);
         if matches!(self.output, Format::Text) {
             let mut printed = Ok(());
-            progress::suspend(|| printed = print(|page| page.wrapped(&settings.to_sentence(), 0)));
+            progress::hide_bar_while(|| {
+                printed = print_to_stdout(|page| page.write_wrapped(&settings.describe_as_sentence(), 0))
+            });
             printed?;
         }
-        let options = PlanOptions { allows_eviction: self.allow_eviction, command: self.repeat(namespace.as_deref()) };
-        progress::stage("Reading workloads");
+        let options = PlanOptions {
+            allows_eviction: self.allow_eviction,
+            command: self.format_read_only_command(namespace.as_deref()),
+        };
+        progress::start_stage("Reading workloads");
         let mut workloads = set.workloads_under(Some(&policies));
         if let (Some(name), Some(target)) = (name, &self.target) {
             workloads.retain(|workload| name.matches(workload.name()) || name.matches(&workload.workload.object));
             if workloads.is_empty() {
                 let namespace = namespace.unwrap_or_default();
-                return Err(Failure::Usage(format!("namespace {namespace} has no Redis workload {target}")));
+                return Err(CliError::Usage(format!("namespace {namespace} has no Redis workload {target}")));
             }
         }
-        progress::stage("Querying servers");
+        progress::start_stage("Querying servers");
         let plan = block_on(async {
-            let (survey, reader) = self.connect(access, credentials).await?;
-            Plan::make(&survey, &reader, &policies, workloads, options).await.map_err(|error| pods_unlisted(&error))
+            let (survey, reader) = self.connect_to_cluster(access, credentials).await?;
+            Plan::make(&survey, &reader, &policies, workloads, options)
+                .await
+                .map_err(|error| to_pod_listing_failure(&error))
         })?;
         Ok((if self.undo { plan.into_undo() } else { plan }, is_complete))
     }
 
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
-    fn repeat(&self, namespace: Option<&str>) -> String {
+    fn format_read_only_command(&self, namespace: Option<&str>) -> String {
         let mut words = vec!["plimsoll adopt".to_owned()];
         words.extend(self.target.as_deref().map(quote_for_shell));
         words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", quote_for_shell(namespace))));
@@ -156,19 +172,23 @@ impl Adopt {
         if self.live_secrets {
             words.push("--live-secrets".to_owned());
         }
-        let policies = self.policies.repeat_given(&self.settings.given);
-        [words.join(" "), self.access.repeat(), self.cluster.repeat(), policies].concat()
+        let policies = self.policies.format_as_cli_options_with_file_overrides(&self.settings.given);
+        [words.join(" "), self.access.format_as_cli_options(), self.cluster.format_as_cli_options(), policies].concat()
     }
 
-    async fn connect(&self, access: &Access, credentials: &Credentials) -> Result<(Survey, ClusterReader), Failure> {
+    async fn connect_to_cluster(
+        &self,
+        access: &Access,
+        credentials: &Credentials,
+    ) -> Result<(Survey, ClusterReader), CliError> {
         let reader = self.cluster.connect().await?.reader;
         let asker = Asker { access: access.clone(), cluster: Some(reader.clone()) };
-        Ok((Survey { querier: asker, credentials: credentials.clone(), forwards: true }, reader))
+        Ok((Survey { querier: asker, credentials: credentials.clone(), uses_port_forwards: true }, reader))
     }
 }
 
 /// Prints the plan on the terminal, and returns true if the user confirms the change.
-fn confirm(plan: &Plan, question: &str) -> io::Result<bool> {
+fn show_plan_and_ask_confirmation(plan: &Plan, question: &str) -> io::Result<bool> {
     let mut terminal = anstream::AutoStream::auto(io::stderr());
     plan.write_text(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
     write!(terminal, "\n{question}? [y/N] ")?;
@@ -182,6 +202,6 @@ fn print_progress(line: &str) {
     let _ = writeln!(io::stderr(), "{}", to_printable_line(line));
 }
 
-fn pods_unlisted(error: &ReadError) -> Failure {
-    Failure::Run(format!("can't list Pods: {error}"))
+fn to_pod_listing_failure(error: &ReadError) -> CliError {
+    CliError::Run(format!("can't list Pods: {error}"))
 }

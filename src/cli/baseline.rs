@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use super::args::links::refuse_links_out;
-use super::failure::Failure;
-use super::report::read_report;
+use super::args::links::reject_symlinks_leaving_repository;
+use super::failure::CliError;
+use super::report::read_saved_report;
 use crate::report::Baseline;
 
-pub(super) fn read_baseline(file: &Path) -> Result<Baseline, Failure> {
-    refuse_links_out([&file.to_owned()])?;
+pub(super) fn read_baseline(file: &Path) -> Result<Baseline, CliError> {
+    reject_symlinks_leaving_repository([&file.to_owned()])?;
     if !file.exists() {
         let help = "create it with `plimsoll check PATH --no-baseline -o json=FILE`";
-        return Err(Failure::Usage(format!("{}: the baseline does not exist; {help}", file.display())));
+        return Err(CliError::Usage(format!("{}: the baseline does not exist; {help}", file.display())));
     }
-    Ok(Baseline::new(read_report(file)?))
+    Ok(Baseline::new(read_saved_report(file)?))
 }

@@ -8,20 +8,20 @@ use clap::Args;
 use super::args::diagnostics::print_diagnostics;
 use super::args::fix_arguments::FixArguments;
 use super::args::gate::GateArgs;
-use super::args::merged_notes::merge_repeats;
+use super::args::merged_notes::merge_duplicate_notes;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
-use super::args::project::{FileAccess, Input, LoadedProject, ProjectArgs};
-use super::args::ruleset_notes::note_newer_ruleset;
+use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
+use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
 use super::baseline::read_baseline;
-use super::before::{EarlierProject, EarlierState, Present};
-use super::failure::Failure;
-use super::progress::{self, Progress};
-use super::purposes::{note_older_ruleset, note_unmatched};
-use crate::check::{ProjectCheck, find_missed_ignores, locate_exceptions};
-use crate::check::{can_rehearse, rehearse_fix};
+use super::before::{EarlierProject, EarlierState, PresentState};
+use super::failure::CliError;
+use super::progress::{self, ProgressGuard};
+use super::purposes::{warn_of_unmatched_purpose_entries, warn_that_purposes_need_newer_ruleset};
+use crate::check::{ProjectCheck, list_located_findings_on_exceptions, warn_about_ineffective_ignores};
+use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
 use crate::policy::{Policies, ShownAdvice};
@@ -29,7 +29,7 @@ use crate::report::{Baseline, RunReport};
 use crate::yaml::Diagnostic;
 
 #[derive(Debug, Args)]
-pub(crate) struct Check {
+pub(crate) struct CheckArgs {
     #[command(flatten)]
     fix_arguments: FixArguments,
     #[command(flatten)]
@@ -56,98 +56,110 @@ pub(crate) struct Check {
     no_baseline: bool,
 }
 
-impl Check {
+impl CheckArgs {
     /// Checks the manifests, prints the report, and returns the exit code for its findings.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        self.threshold.gate.refuse_outage()?;
-        let outputs = self.outputs.resolve()?;
-        let _progress = Progress::start();
-        let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
-        let policy_args = self.policies.with_settings(&settings)?;
-        let mut policies = policy_args.load()?.with_ignored_rules_from_config(&settings.file.ignored);
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
+        self.threshold.gate.reject_fail_on_outage()?;
+        let outputs = self.outputs.validate_into_outputs()?;
+        let _progress = ProgressGuard::start();
+        let mut settings =
+            if self.changed { self.input.load_settings_of_working_directory()? } else { self.input.load_settings()? };
+        let policy_args = self.policies.with_defaults_from_settings(&settings)?;
+        let mut policies = policy_args.load_policies()?.with_ignored_rules_from_config(&settings.file.ignored);
         policies.shown_advice = if outputs.shows_advice() { ShownAdvice::All } else { ShownAdvice::None };
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = self.resolve_input(&settings, &policy_args)?;
-        input.leave_out(baseline_file);
+        input.exclude_file_from_manifests(baseline_file);
         input.set_ruleset(policies.newest_ruleset());
         input.shows_all = outputs.shows_all;
-        let earlier =
-            self.before.as_ref().map(|name| EarlierState::find(name, input.paths(), &mut settings)).transpose()?;
-        let mut threshold = self.threshold.with_settings(&settings);
-        input.options.renders_all = earlier.is_some() && threshold.needs_all_inputs();
+        let earlier = self
+            .before
+            .as_ref()
+            .map(|name| EarlierState::from_before_argument(name, input.paths(), &mut settings))
+            .transpose()?;
+        let mut threshold = self.threshold.with_defaults_from_settings(&settings);
+        input.options.renders_all = earlier.is_some() && threshold.exit_code_depends_on_unchanged_inputs();
         let (LoadedProject { mut project, policies, .. }, earlier) = match earlier {
-            Some(earlier) => earlier.load(&mut input, &settings, policies).map(|(new, old)| (new, Some(old)))?,
+            Some(earlier) => earlier
+                .load_present_and_earlier_projects(&mut input, &settings, policies)
+                .map(|(new, old)| (new, Some(old)))?,
             None => (input.load(&settings, policies, FileAccess::Read)?, None),
         };
-        if !self.changed && input.options.changed.is_none() && settings.is_whole_project(input.paths()) {
-            note_unmatched(&project, &settings.file.purposes);
+        if !self.changed && input.options.changed.is_none() && settings.paths_cover_whole_project(input.paths()) {
+            warn_of_unmatched_purpose_entries(&project, &settings.file.purposes);
         }
-        let check = ProjectCheck { project: &project, policies: &policies, detail: outputs.detail() };
-        let mut report = self.report(&Present { input: &input, settings: &settings, check }, earlier.as_ref());
+        let check = ProjectCheck { project: &project, policies: &policies, detail: outputs.required_detail() };
+        let mut report =
+            self.build_report(&PresentState { input: &input, settings: &settings, check }, earlier.as_ref());
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
         let is_whole = !project.plain.absent;
-        if outputs.has_text()
+        if outputs.has_full_text_output()
             && !self.changed
             && earlier.is_none()
             && !input.options.is_off
-            && can_rehearse(&project, &report, input.paths())
+            && can_dry_run_fix(&project, &report, input.paths())
         {
-            let editable = input.find_editable(&mut project, &settings);
-            report.rehearsal = Some(rehearse_fix(&mut project, &editable, &policies, GateArgs::of_file(&settings)));
+            let editable = input.find_editable_files(&mut project, &settings);
+            report.rehearsal = Some(count_fixes_by_dry_run(
+                &mut project,
+                &editable,
+                &policies,
+                GateArgs::threshold_from_settings_file(&settings),
+            ));
         }
         drop(project); // Free the project first: only the report is needed now, and formatting it takes memory.
         // Unused exceptions are only reported for a full run. With partial findings, a used exception would look
         // unused.
         if input.options.changed.is_none() && earlier.is_none() {
-            report.exceptions = locate_exceptions(&policies, &report, policy_args.files());
+            report.exceptions = list_located_findings_on_exceptions(&policies, &report, policy_args.policy_files());
         }
         if let Some(baseline) = &baseline {
-            baseline.apply(&mut report);
+            baseline.suppress_accepted_findings(&mut report);
         }
-        print_diagnostics(&find_missed_ignores(&report, &settings.file.ignored));
-        report.put_fatal_first();
-        report.settings = Some(settings.trace(&policies));
-        threshold.record(&mut report);
+        print_diagnostics(&warn_about_ineffective_ignores(&report, &settings.file.ignored));
+        report.sort_workloads_with_fatal_findings_first();
+        report.settings = Some(settings.run_settings_with_their_sources(&policies));
+        threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, threshold.failure_threshold())?;
-        note_newer_ruleset(policies.newest_ruleset());
-        let code = threshold.code(&report, is_whole);
+        print_note_if_newer_ruleset_exists(policies.newest_ruleset());
+        let code = threshold.exit_code_for_report(&report, is_whole);
         std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))
     }
 
-    fn resolve_input(&self, settings: &Settings, policy_args: &PolicyArgs) -> Result<Input, Failure> {
+    fn resolve_input(&self, settings: &Settings, policy_args: &PolicyArgs) -> Result<ProjectInput, CliError> {
         if self.changed {
-            self.input.resolve_changed(settings, policy_args.files())
+            self.input.resolve_input_for_changed_files(settings, policy_args.policy_files())
         } else {
-            self.input.resolve(settings)
+            self.input.resolve_input(settings)
         }
     }
 
     /// Builds the report for the present state, or for the change since `earlier` if that is given.
-    fn report(&self, present: &Present, earlier: Option<&EarlierProject>) -> RunReport {
-        let Present { input, check, .. } = present;
-        let workloads = check.find_workloads();
-        let refused = print_mistakes(&workloads, check.policies);
-        progress::stage("Checking workloads");
+    fn build_report(&self, present: &PresentState, earlier: Option<&EarlierProject>) -> RunReport {
+        let PresentState { input, check, .. } = present;
+        let workloads = check.list_workloads_to_check();
+        let refused = print_manifest_mistakes_and_return_fatal_ones(&workloads, check.policies);
+        progress::start_stage("Checking workloads");
         let mut report = match earlier {
-            Some(earlier) => earlier.report(present, workloads),
-            None => check.report(workloads, input.paths()),
+            Some(earlier) => earlier.report_change_to_present(present, workloads),
+            None => check.judge_and_build_report(workloads, input.paths()),
         };
-        if report.has_idle_purpose {
-            note_older_ruleset();
+        if report.has_ignored_purpose {
+            warn_that_purposes_need_newer_ruleset();
         }
-        report.add_unread(&refused, 0);
-        report.fix_arguments = self.fix_arguments.write(input.paths());
+        report.add_unreadable_inputs(&refused, 0);
+        report.fix_arguments = self.fix_arguments.format_for_shell(input.paths());
         if check.project.unjudged.needs_download() && !input.options.allows_download && !input.options.is_off {
-            report.download_command = Some(write_download_command());
+            report.download_command = Some(format_command_with_allow_download());
         }
         report
     }
 
-    fn read_baseline(&self, file: Option<&PathBuf>, settings: &Settings) -> Result<Option<Baseline>, Failure> {
+    fn read_baseline(&self, file: Option<&PathBuf>, settings: &Settings) -> Result<Option<Baseline>, CliError> {
         match file {
-            Some(file) if !self.no_baseline => Ok(Some(read_baseline(&settings.source_of(file))?)),
+            Some(file) if !self.no_baseline => Ok(Some(read_baseline(&settings.redirect_to_base_checkout(file))?)),
             _ => Ok(None),
         }
     }
@@ -155,10 +167,13 @@ impl Check {
 
 /// Prints the mistakes in manifests that are not findings. Returns those for which the API server would refuse the
 /// object.
-fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Diagnostic> {
+fn print_manifest_mistakes_and_return_fatal_ones(
+    workloads: &[ManifestWorkload],
+    policies: &Policies,
+) -> Vec<Diagnostic> {
     let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
-    print_diagnostics(&merge_repeats(&unknown));
-    print_diagnostics(&merge_repeats(&find_misplaced(workloads)));
+    print_diagnostics(&merge_duplicate_notes(&unknown));
+    print_diagnostics(&merge_duplicate_notes(&find_misplaced(workloads)));
     let refused = find_wrong_types(workloads);
     print_diagnostics(&refused);
     print_diagnostics(&find_labels_to_give(policies, workloads));
@@ -167,7 +182,7 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 
 /// Returns this run's command line with `--allow-download` added. The values of `--set` are masked, since they may be
 /// secrets.
-fn write_download_command() -> String {
+fn format_command_with_allow_download() -> String {
     let mut words = vec!["plimsoll".to_owned()];
     for argument in std::env::args_os().skip(1) {
         let argument = argument.to_string_lossy();

@@ -8,8 +8,8 @@ use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::failure::Failure;
-use super::output::print_document;
+use super::failure::CliError;
+use super::output::print_yaml_document;
 use crate::kubernetes::Kind;
 use crate::policy::{EXCEPTION_DAYS, MAX_EXCEPTION_DAYS, Policies};
 
@@ -17,20 +17,20 @@ use crate::policy::{EXCEPTION_DAYS, MAX_EXCEPTION_DAYS, Policies};
 #[derive(Debug, Args)]
 pub(crate) struct ExceptionCommand {
     #[command(subcommand)]
-    what: What,
+    what: ExceptionSubcommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum ExceptionSubcommand {
     /// Print a RedisPolicyException, to be read, committed or piped into kubectl.
     ///
     /// It counts only in the namespace of the webhook's --exceptions-in, and in those that the workload's policy names
     /// (`spec.exceptions.namespaces`).
-    Create(Create),
+    Create(CreateExceptionArgs),
 }
 
 #[derive(Debug, Args)]
-struct Create {
+struct CreateExceptionArgs {
     /// The workload: `sts/NAME`, `deploy/NAME`, `ds/NAME`, `pod/NAME`, `redisfailover/NAME`, or with --api-version any KIND/NAME.
     #[arg(value_name = "KIND/NAME")]
     workload: String,
@@ -46,7 +46,7 @@ struct Create {
     /// For how long: `4h`, `14d` or `2w`. Days and weeks end at the following midnight UTC. A policy honours 90 days
     /// unless it says otherwise (`spec.exceptions.maxDays`).
     #[arg(long = "for", value_name = "TIME", value_parser = parse_lifetime, allow_hyphen_values = true)]
-    lifetime: Lifetime,
+    lifetime: ExceptionLifetime,
     /// Why it is made, for those who read it later.
     #[arg(long, value_name = "TEXT")]
     reason: String,
@@ -60,18 +60,18 @@ struct Create {
 
 /// The value of `--for`: the time until the exception expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Lifetime {
+enum ExceptionLifetime {
     Hours(u16),
     Days(u16),
 }
 
 impl ExceptionCommand {
     /// Prints the `RedisPolicyException` as YAML, and any warning to standard error.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         match self.what {
-            What::Create(create) => {
-                print_document(&create.object(Timestamp::now())?)?;
-                if let Some(warning) = create.warning() {
+            ExceptionSubcommand::Create(create) => {
+                print_yaml_document(&create.build_exception(Timestamp::now())?)?;
+                if let Some(warning) = create.format_lifetime_warning() {
                     let _ = writeln!(std::io::stderr().lock(), "plimsoll: warning: {warning}");
                 }
             }
@@ -80,11 +80,11 @@ impl ExceptionCommand {
     }
 }
 
-impl Create {
+impl CreateExceptionArgs {
     /// Builds the `RedisPolicyException`. Fails if the webhook would reject that object.
-    fn object(&self, now: Timestamp) -> Result<Value, Failure> {
-        let (api_version, kind, workload) = self.workload()?;
-        let expires = self.lifetime.format_expiry(now).map_err(|error| Failure::Usage(error.to_string()))?;
+    fn build_exception(&self, now: Timestamp) -> Result<Value, CliError> {
+        let (api_version, kind, workload) = self.parse_workload_reference()?;
+        let expires = self.lifetime.format_expiry(now).map_err(|error| CliError::Usage(error.to_string()))?;
         let until = expires.replace(':', "").to_lowercase();
         let name = self.name.clone().unwrap_or_else(|| format!("{}-{workload}-until-{until}", self.namespace));
         let mut metadata = json!({"name": name});
@@ -104,25 +104,25 @@ impl Create {
         });
         let exception = object.clone();
         object["metadata"]["namespace"] = json!(self.home.as_deref().unwrap_or("default"));
-        let policies = Policies::profile("baseline").map_err(|error| Failure::Run(error.to_string()))?;
+        let policies = Policies::profile("baseline").map_err(|error| CliError::Run(error.to_string()))?;
         let diagnostics: Vec<String> = policies.review(&object).diagnostics.iter().map(ToString::to_string).collect();
-        if diagnostics.is_empty() { Ok(exception) } else { Err(Failure::Usage(diagnostics.join("\n"))) }
+        if diagnostics.is_empty() { Ok(exception) } else { Err(CliError::Usage(diagnostics.join("\n"))) }
     }
 
     /// Returns a warning if `--for` is longer than the time for which a policy honours an exception by default.
-    fn warning(&self) -> Option<String> {
+    fn format_lifetime_warning(&self) -> Option<String> {
         let message = format!(
             "it may end sooner: a policy honours an exception for {EXCEPTION_DAYS} days from its creation, unless its \
              spec.exceptions.maxDays says otherwise ({MAX_EXCEPTION_DAYS} at most)"
         );
-        (self.lifetime.duration() > Lifetime::Days(EXCEPTION_DAYS).duration()).then_some(message)
+        (self.lifetime.duration() > ExceptionLifetime::Days(EXCEPTION_DAYS).duration()).then_some(message)
     }
 
     /// Returns the API version, the kind and the name of the workload.
-    fn workload(&self) -> Result<(&str, &str, &str), Failure> {
+    fn parse_workload_reference(&self) -> Result<(&str, &str, &str), CliError> {
         let Some((kind, name)) = self.workload.split_once('/').filter(|(_, name)| !name.is_empty()) else {
             let message = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
-            return Err(Failure::Usage(message));
+            return Err(CliError::Usage(message));
         };
         let known_kind = Kind::find_by_name_preferring_group(kind, self.api_version.as_deref().unwrap_or_default());
         match (&self.api_version, known_kind) {
@@ -131,7 +131,7 @@ impl Create {
             }
             (Some(api_version), _) => Ok((api_version, kind, name)),
             (None, Some(known_kind)) => Ok((known_kind.api_version, known_kind.name, name)),
-            (None, None) => Err(Failure::Usage(format!(
+            (None, None) => Err(CliError::Usage(format!(
                 "the kind `{kind}` takes --api-version GROUP/VERSION; without it, write sts/NAME, deploy/NAME, ds/NAME or \
                  pod/NAME"
             ))),
@@ -139,7 +139,7 @@ impl Create {
     }
 }
 
-impl Lifetime {
+impl ExceptionLifetime {
     fn duration(self) -> SignedDuration {
         match self {
             Self::Hours(hours) => SignedDuration::from_hours(i64::from(hours)),
@@ -169,7 +169,7 @@ enum LifetimeError {
     TooLong,
 }
 
-fn parse_lifetime(text: &str) -> Result<Lifetime, LifetimeError> {
+fn parse_lifetime(text: &str) -> Result<ExceptionLifetime, LifetimeError> {
     let unit = text.chars().last().ok_or(LifetimeError::Syntax)?;
     let number = text.strip_suffix(['h', 'd', 'w']).ok_or(LifetimeError::Syntax)?;
     let digits = number.strip_prefix('-').unwrap_or(number);
@@ -181,9 +181,9 @@ fn parse_lifetime(text: &str) -> Result<Lifetime, LifetimeError> {
     }
     let count: u16 = number.parse().map_err(|_| LifetimeError::TooLong)?;
     match unit {
-        'h' => Ok(Lifetime::Hours(count)),
-        'd' => Ok(Lifetime::Days(count)),
-        _ => count.checked_mul(7).map(Lifetime::Days).ok_or(LifetimeError::TooLong),
+        'h' => Ok(ExceptionLifetime::Hours(count)),
+        'd' => Ok(ExceptionLifetime::Days(count)),
+        _ => count.checked_mul(7).map(ExceptionLifetime::Days).ok_or(LifetimeError::TooLong),
     }
 }
 
@@ -196,13 +196,13 @@ mod tests {
     #[derive(Debug, clap::Parser)]
     struct Alone {
         #[command(flatten)]
-        create: Create,
+        create: CreateExceptionArgs,
     }
 
     fn create(arguments: &str) -> Result<Value, String> {
         let now = Timestamp::from_second(1_802_734_200).map_err(|error| error.to_string())?; // 2027-02-15T23:30:00Z
         let parsed = Alone::try_parse_from(std::iter::once("create").chain(arguments.split(' ')));
-        parsed.map_err(|error| error.to_string())?.create.object(now).map_err(|failure| failure.to_string())
+        parsed.map_err(|error| error.to_string())?.create.build_exception(now).map_err(|failure| failure.to_string())
     }
 
     #[test]
@@ -287,7 +287,7 @@ mod tests {
     fn warns_of_a_lifetime_above_the_default_maximum() {
         let warning = |time: &str| {
             let arguments = ["create", "sts/x", "--for", time, "--rule", "maxmemory-missing", "--reason", "x"];
-            Alone::try_parse_from(arguments).unwrap().create.warning()
+            Alone::try_parse_from(arguments).unwrap().create.format_lifetime_warning()
         };
         assert_eq!(warning("90d"), None);
         assert!(warning("4000d").unwrap().contains("for 90 days from its creation"));

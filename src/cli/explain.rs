@@ -4,24 +4,24 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::failure::Failure;
+use super::failure::CliError;
 use super::output::print_text;
-use super::rules::{load_profile, load_profiles};
+use super::rules::{load_profile, load_shipped_profiles};
 use crate::policy::ALL_PROFILE_NAMES;
-use crate::report::{RulePage, Topic};
+use crate::report::{ExplainPage, RulePage};
 use crate::rules::{self, NOTICES, Ruleset};
 
 #[derive(Debug, Args)]
-pub(crate) struct Explain {
+pub(crate) struct ExplainCommand {
     /// The id of a rule, a profile such as `resilient`, a ruleset such as `0.7`, or `profiles` or `rulesets` for all.
     #[arg(value_name = "NAME")]
     name: String,
 }
 
-impl Explain {
+impl ExplainCommand {
     /// Prints the documentation for the given name. For an unknown name, the error suggests similar names.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        if let Some(topic) = find_topic(&self.name)? {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
+        if let Some(topic) = find_profile_or_ruleset_topic(&self.name)? {
             print_text(&topic)?;
             return Ok(ExitCode::SUCCESS);
         }
@@ -31,42 +31,42 @@ impl Explain {
         }
         if let Some((policy, _)) = self.name.strip_prefix("custom/").and_then(|rest| rest.split_once('/')) {
             let explanation = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
-            return Err(Failure::Usage(format!("`{}` {explanation} {policy}", self.name)));
+            return Err(CliError::Usage(format!("`{}` {explanation} {policy}", self.name)));
         }
         let Some(entry) = rules::entry(&self.name) else {
-            let similar_ids = find_similar_ids(&self.name);
+            let similar_ids = find_similar_rule_or_topic_names(&self.name);
             let guess = if similar_ids.is_empty() {
                 String::new()
             } else {
                 format!(" did you mean {}?", similar_ids.join(" or "))
             };
-            return Err(Failure::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "there is no rule `{}`;{guess} `plimsoll rules` lists them",
                 self.name
             )));
         };
-        print_text(&RulePage { rule: entry.info, profiles: load_profiles()? })?;
+        print_text(&RulePage { rule: entry.info, profiles: load_shipped_profiles()? })?;
         Ok(ExitCode::SUCCESS)
     }
 }
 
-fn find_topic(name: &str) -> Result<Option<Topic>, Failure> {
+fn find_profile_or_ruleset_topic(name: &str) -> Result<Option<ExplainPage>, CliError> {
     if let Ok(ruleset) = name.parse::<Ruleset>() {
         let unknown =
-            || Failure::Usage(format!("there is no ruleset {ruleset}; `plimsoll explain rulesets` lists them"));
-        return Topic::ruleset(ruleset).map(Some).ok_or_else(unknown);
+            || CliError::Usage(format!("there is no ruleset {ruleset}; `plimsoll explain rulesets` lists them"));
+        return ExplainPage::for_ruleset(ruleset).map(Some).ok_or_else(unknown);
     }
     Ok(match name {
-        "profile" | "profiles" => Some(Topic::profiles()),
-        "ruleset" | "rulesets" => Some(Topic::rulesets()),
-        "latest" => Topic::ruleset(Ruleset::CURRENT),
-        _ if ALL_PROFILE_NAMES.contains(&name) => Some(Topic::profile(name, &load_profile(name)?)),
+        "profile" | "profiles" => Some(ExplainPage::for_all_profiles()),
+        "ruleset" | "rulesets" => Some(ExplainPage::for_all_rulesets()),
+        "latest" => ExplainPage::for_ruleset(Ruleset::CURRENT),
+        _ if ALL_PROFILE_NAMES.contains(&name) => Some(ExplainPage::for_profile(name, &load_profile(name)?)),
         _ => None,
     })
 }
 
 /// Returns up to three names of rules, notices or topics that resemble `name`, with the closest first.
-fn find_similar_ids(name: &str) -> Vec<&'static str> {
+fn find_similar_rule_or_topic_names(name: &str) -> Vec<&'static str> {
     let similarity = |id: &str| similar::TextDiff::from_chars(name, id).ratio();
     let known_ids = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
     let known_ids = known_ids.chain(ALL_PROFILE_NAMES).chain(["profiles", "rulesets"]);

@@ -2,7 +2,7 @@
 
 /// The error of a command. The variant decides the exit code.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum CliError {
     /// The command failed at run time (exit code 1).
     #[error("{0}")]
     Run(String),
@@ -11,8 +11,8 @@ pub(crate) enum Failure {
     Usage(String),
 }
 
-impl Failure {
-    pub(crate) fn code(&self) -> u8 {
+impl CliError {
+    pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Run(_) => 1,
             Self::Usage(_) => 2,

@@ -9,18 +9,18 @@ use clap::Args;
 use super::args::diagnostics::print_diagnostics;
 use super::args::fix_arguments::FixArguments;
 use super::args::gate::GateArgs;
-use super::args::manifests::print_notes;
+use super::args::manifests::print_manifest_diagnostics;
 use super::args::policies::PolicyArgs;
-use super::args::project::{FileAccess, Input, LoadedProject, ProjectArgs};
-use super::args::ruleset_notes::note_newer_ruleset;
+use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
+use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::settings::Settings;
-use super::failure::Failure;
-use super::output::{print, print_bytes};
-use super::progress::{self, Progress};
-use super::purposes::note_ignored_purposes;
+use super::failure::CliError;
+use super::output::{print_bytes, print_to_stdout};
+use super::progress::{self, ProgressGuard};
+use super::purposes::warn_if_ruleset_ignores_purposes;
 use crate::fix::{
-    Outcome, Selection, Suggestions, Tense, find_waiting, fix_manifests, fix_project, name_workload, write_diff,
-    write_short_summary, write_summary,
+    FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
+    fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
 };
 use crate::manifests::{ManifestSet, MessageLevel, STDIN, complete_policies, read_stdin};
 use crate::policy::MemorySize;
@@ -33,7 +33,7 @@ use crate::yaml;
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub(crate) struct Fix {
+pub(crate) struct FixCommand {
     #[command(flatten)]
     arguments: FixArguments,
     #[command(flatten)]
@@ -78,62 +78,69 @@ pub(crate) struct Fix {
 
 /// The fixes that `plimsoll fix` computed for its input.
 struct ComputedFixes {
-    outcome: Outcome,
+    outcome: FixRunOutcome,
     /// True if an input that may contain Redis could not be read or rendered.
     has_unread: bool,
 }
 
-impl Fix {
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let rules = self.resolve_rules()?;
+impl FixCommand {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
+        let rules = self.resolve_selected_rule_ids()?;
         let mut settings = self.input.load_settings()?;
-        let suggestions = self.suggested.then(|| Suggestions { gate: GateArgs::of_file(&settings), is_new: self.new });
-        let selection = Selection {
+        let suggestions = self
+            .suggested
+            .then(|| SuggestionOptions { gate: GateArgs::threshold_from_settings_file(&settings), is_new: self.new });
+        let selection = FixSelection {
             rules,
             workloads: self.workload.iter().cloned().collect(),
             allows_unsafe: self.allows_unsafe,
             suggestions,
             memory: self.memory.map(MemorySize::bytes),
-            ..Selection::default()
+            ..FixSelection::default()
         };
         // A folder without plimsoll.toml may be the user's home directory, so editing it needs an explicit path.
-        if self.input.falls_back_to_here(&settings) && settings.path.is_none() && !self.diff {
+        if self.input.defaults_to_working_directory(&settings) && settings.path.is_none() && !self.diff {
             let advice = "name what to edit: `plimsoll fix .` edits this folder, and `plimsoll fix --diff` shows how";
-            return Err(Failure::Usage(advice.to_owned()));
+            return Err(CliError::Usage(advice.to_owned()));
         }
         settings.excludes.skips_test_data = true;
-        let mut policies =
-            self.policies.with_settings(&settings)?.load()?.with_ignored_rules_from_config(&settings.file.ignored);
+        let mut policies = self
+            .policies
+            .with_defaults_from_settings(&settings)?
+            .load_policies()?
+            .with_ignored_rules_from_config(&settings.file.ignored);
         if let Some(size) = self.memory {
             policies = policies.with_fix_for_missing_memory_limit(size.bytes());
         }
-        let mut input = self.input.resolve(&settings)?;
+        let mut input = self.input.resolve_input(&settings)?;
         let ruleset = policies.newest_ruleset();
         input.set_ruleset(ruleset);
-        input.leave_out(settings.file.baseline.as_ref());
-        let settings_summary = settings.trace(&policies).to_sentence();
-        let stdin = read_stream(&input)?;
+        input.exclude_file_from_manifests(settings.file.baseline.as_ref());
+        let settings_summary = settings.run_settings_with_their_sources(&policies).describe_as_sentence();
+        let stdin = read_stdin_if_requested(&input)?;
         let ComputedFixes { mut outcome, has_unread } = match &stdin {
             Some(bytes) => {
-                let selection =
-                    Selection { holds_as_in_0_6: !should_withhold_restarting_fixes_on_stdin(ruleset), ..selection };
-                fix_stream(bytes, &input, &settings, policies, &selection)?
+                let selection = FixSelection {
+                    withholds_as_in_0_6: !should_withhold_restarting_fixes_on_stdin(ruleset),
+                    ..selection
+                };
+                fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
             }
-            None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
+            None => compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?,
         };
-        outcome.next_runs.add_held(&outcome.left);
-        outcome.command = self.write_command(&input);
-        self.deliver(&mut outcome, stdin.as_deref(), &settings_summary)?;
-        note_newer_ruleset(ruleset);
+        outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+        outcome.command = self.format_rerun_command(&input);
+        self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &settings_summary)?;
+        print_note_if_newer_ruleset_exists(ruleset);
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
 
     /// Returns the rule ids of `--rule`. With `--suggested` and `--memory`, a rule that sets the memory limit also
     /// selects the rules that add a maxmemory.
-    fn resolve_rules(&self) -> Result<Vec<String>, Failure> {
+    fn resolve_selected_rule_ids(&self) -> Result<Vec<String>, CliError> {
         let mut ids: Vec<String> =
-            self.rule.iter().map(|id| resolve_rule(id, self.suggested)).collect::<Result<_, _>>()?;
+            self.rule.iter().map(|id| resolve_fixable_rule_id(id, self.suggested)).collect::<Result<_, _>>()?;
         let has_limit =
             ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.stage == Some(Stage::Limit));
         if has_limit && self.suggested && self.memory.is_some() {
@@ -144,107 +151,112 @@ impl Fix {
     }
 
     /// Formats the `plimsoll fix … --suggested` prefix of the commands that the summary offers for withheld changes.
-    fn write_command(&self, input: &Input) -> String {
-        let mut arguments = vec![format!("plimsoll fix{} --suggested", self.arguments.write(input.paths()))];
+    fn format_rerun_command(&self, input: &ProjectInput) -> String {
+        let mut arguments = vec![format!("plimsoll fix{} --suggested", self.arguments.format_for_shell(input.paths()))];
         arguments.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
         arguments.extend(self.memory.map(|size| format!("--memory {size}")));
         arguments.join(" ")
     }
 
     /// Prints the diff or the fixed standard input, or writes the fixed files. Then prints the summary.
-    fn deliver(&self, outcome: &mut Outcome, stdin: Option<&[u8]>, settings_summary: &str) -> Result<(), Failure> {
+    fn output_fixes_and_summary(
+        &self,
+        outcome: &mut FixRunOutcome,
+        stdin: Option<&[u8]>,
+        settings_summary: &str,
+    ) -> Result<(), CliError> {
         let write_summary = if self.suggested && !self.details { write_short_summary } else { write_summary };
         // The summary, with the effects on running servers, is printed before the line about the settings.
-        let write_all = |page: &mut Page<'_>, outcome: &Outcome, tense| {
+        let write_all = |page: &mut Page<'_>, outcome: &FixRunOutcome, tense| {
             write_summary(page, outcome, tense)?;
-            page.wrapped(settings_summary, 0)
+            page.write_wrapped(settings_summary, 0)
         };
         if self.diff {
-            print(|page| outcome.files.iter().try_for_each(|file| write_diff(page, file)))?;
+            print_to_stdout(|page| outcome.files.iter().try_for_each(|file| write_redacted_diff(page, file)))?;
         } else if let Some(stdin) = stdin {
             print_bytes(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
         } else {
             outcome.write_files();
             print_diagnostics(&outcome.refused);
-            return print(|page| write_all(page, outcome, Tense::Fixed));
+            return print_to_stdout(|page| write_all(page, outcome, SummaryTense::Fixed));
         }
         print_diagnostics(&outcome.refused);
         let width = io::stderr().is_terminal().then(textwrap::termwidth);
         let mut stderr = BufWriter::new(anstream::stderr().lock());
-        let tense = if self.diff { Tense::WouldFix } else { Tense::Fixed };
+        let tense = if self.diff { SummaryTense::WouldFix } else { SummaryTense::Fixed };
         let _ = write_all(&mut Page::new(&mut stderr, width), outcome, tense).and_then(|()| stderr.flush());
         Ok(())
     }
 }
 
 /// Reads standard input if the only path is `-`; `None` if the paths name files or folders.
-fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
+fn read_stdin_if_requested(input: &ProjectInput) -> Result<Option<Vec<u8>>, CliError> {
     if !input.paths().iter().any(|path| path.as_os_str() == "-") {
         return Ok(None);
     }
     if input.paths().len() > 1 {
-        return Err(Failure::Usage("`-` can't be combined with other paths".to_owned()));
+        return Err(CliError::Usage("`-` can't be combined with other paths".to_owned()));
     }
-    read_stdin().map(Some).map_err(|error| Failure::Run(format!("{STDIN}: {error}")))
+    read_stdin().map(Some).map_err(|error| CliError::Run(format!("{STDIN}: {error}")))
 }
 
 /// Computes the fixes for the manifests that were read from standard input.
-fn fix_stream(
+fn fix_stdin_manifests(
     bytes: &[u8],
-    input: &Input,
+    input: &ProjectInput,
     settings: &Settings,
     policies: Policies,
-    selection: &Selection,
-) -> Result<ComputedFixes, Failure> {
-    let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| Failure::Run(format!("{STDIN} {error}")))?;
+    selection: &FixSelection,
+) -> Result<ComputedFixes, CliError> {
+    let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
-    print_notes(&set);
+    print_manifest_diagnostics(&set);
     let (policies, mistakes) = complete_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
     print_diagnostics(&mistakes);
-    note_ignored_purposes([&set], &policies);
-    check_workloads(&[&set], selection)?;
-    let waiting = find_waiting([&set], &policies, selection);
+    warn_if_ruleset_ignores_purposes([&set], &policies);
+    ensure_selected_workloads_exist(&[&set], selection)?;
+    let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
     Ok(ComputedFixes { outcome, has_unread: set.unread_redis > 0 })
 }
 
 /// Computes the fixes for the input's files, without writing them.
-fn fix_paths(
-    input: &Input,
+fn compute_file_fixes(
+    input: &ProjectInput,
     settings: &Settings,
     policies: Policies,
-    selection: &Selection,
-) -> Result<ComputedFixes, Failure> {
-    let _progress = Progress::start();
+    selection: &FixSelection,
+) -> Result<ComputedFixes, CliError> {
+    let _progress = ProgressGuard::start();
     let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
     if project.plain.absent {
-        return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
+        return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
-    note_ignored_purposes(project.sets(), &policies);
-    check_workloads(&project.sets().collect::<Vec<_>>(), selection)?;
+    warn_if_ruleset_ignores_purposes(project.sets(), &policies);
+    ensure_selected_workloads_exist(&project.sets().collect::<Vec<_>>(), selection)?;
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
-    progress::stage("Finding fixes");
+    progress::start_stage("Finding fixes");
     Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
 }
 
 /// Fails if a `--workload` names no object in the manifests.
-fn check_workloads(sets: &[&ManifestSet], selection: &Selection) -> Result<(), Failure> {
+fn ensure_selected_workloads_exist(sets: &[&ManifestSet], selection: &FixSelection) -> Result<(), CliError> {
     for wanted in &selection.workloads {
-        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| name_workload(name) == *wanted) {
+        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == *wanted) {
             continue;
         }
         let workloads = sets.iter().flat_map(|set| set.workloads());
-        let names: BTreeSet<String> = workloads.map(|workload| name_workload(workload.name())).collect();
+        let names: BTreeSet<String> = workloads.map(|workload| format_workload_argument(workload.name())).collect();
         let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
-        return Err(Failure::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));
+        return Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));
     }
     Ok(())
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under
 /// `--suggested`.
-fn resolve_rule(id: &str, allows_suggestions: bool) -> Result<String, Failure> {
+fn resolve_fixable_rule_id(id: &str, allows_suggestions: bool) -> Result<String, CliError> {
     let fixable: Vec<&str> =
         rules::entries().filter(|entry| entry.info.stage.is_some()).map(|entry| entry.info.id).collect();
     let problem = match rules::entry(rules::resolve_rule_alias(id)) {
@@ -252,5 +264,5 @@ fn resolve_rule(id: &str, allows_suggestions: bool) -> Result<String, Failure> {
         Some(_) => "has no automatic fix",
         None => "is not a rule",
     };
-    Err(Failure::Usage(format!("--rule: `{id}` {problem}; these have one: {}", fixable.join(", "))))
+    Err(CliError::Usage(format!("--rule: `{id}` {problem}; these have one: {}", fixable.join(", "))))
 }

@@ -4,23 +4,23 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::failure::Failure;
-use super::manifests::{Installation, ManifestsCommand};
-use super::monitoring::{Alerts, Dashboard};
-use super::output::{print_bytes, print_document};
-use super::values::Values;
-use crate::audit::{ExtraRights, audit_role, continuous_audit_roles};
+use super::failure::CliError;
+use super::manifests::{InstallationArgs, ManifestsCommand};
+use super::monitoring::{AlertsCommand, DashboardCommand};
+use super::output::{print_bytes, print_yaml_document};
+use super::values::ValuesCommand;
+use crate::audit::{OptionalPermissions, build_audit_cluster_role, build_continuous_audit_roles};
 use crate::policy;
 
 /// What a cluster needs.
 #[derive(Debug, Args)]
-pub(crate) struct Generate {
+pub(crate) struct GenerateCommand {
     #[command(subcommand)]
-    what: What,
+    what: GenerateSubcommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum GenerateSubcommand {
     /// The definitions of RedisPolicy and RedisPolicyException.
     ///
     /// Pipe them into `kubectl apply --server-side -f -`.
@@ -31,17 +31,17 @@ enum What {
     ///
     /// Once the manifest says the same, Plimsoll can go. Deploying these lines restarts the Pods under `writeTo: pods`, or if
     /// you change the order of the arguments (docs/install.md).
-    Values(Box<Values>),
+    Values(Box<ValuesCommand>),
     /// The manifests to install Plimsoll in a mode, or to go on to the next: observe, warn, enforce.
     ///
     /// docs/install.md says what comes before. The Helm chart installs the same objects.
     Manifests(ManifestsCommand),
     /// The manifests of the continuous audit (`audit --watch`), which needs no webhook: docs/continuous-audit.md.
-    Audit(Installation),
+    Audit(InstallationArgs),
     /// Prometheus alerts for running servers, over the metrics of the Redis exporter, or for the webhook (docs/monitoring.md).
-    Alerts(Box<Alerts>),
+    Alerts(Box<AlertsCommand>),
     /// A Grafana dashboard for running servers and for the webhook, as JSON (docs/monitoring.md).
-    Dashboard(Dashboard),
+    Dashboard(DashboardCommand),
 }
 
 /// Which rights.
@@ -58,26 +58,34 @@ struct Rbac {
     watch: bool,
 }
 
-impl Generate {
+impl GenerateCommand {
     /// Prints the documents of the chosen subcommand to standard output.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         match self.what {
-            What::Values(values) => return values.run(),
-            What::Rbac(Rbac { live, logs, watch: false }) => print_document(&audit_role(ExtraRights { live, logs }))?,
-            What::Rbac(Rbac { live, watch: true, .. }) => {
-                for role in continuous_audit_roles(live) {
-                    print_document(&role)?;
+            GenerateSubcommand::Values(values) => return values.run(),
+            GenerateSubcommand::Rbac(Rbac { live, logs, watch: false }) => {
+                print_yaml_document(&build_audit_cluster_role(OptionalPermissions { live, logs }))?
+            }
+            GenerateSubcommand::Rbac(Rbac { live, watch: true, .. }) => {
+                for role in build_continuous_audit_roles(live) {
+                    print_yaml_document(&role)?;
                 }
             }
-            What::Crds => {
+            GenerateSubcommand::Crds => {
                 for (_, definition) in policy::custom_resource_definitions() {
-                    print_document(&definition)?;
+                    print_yaml_document(&definition)?;
                 }
             }
-            What::Manifests(manifests) => manifests.objects()?.iter().try_for_each(print_document)?,
-            What::Audit(installation) => installation.audit_objects()?.iter().try_for_each(print_document)?,
-            What::Alerts(alerts) => print_document(&alerts.document()?)?,
-            What::Dashboard(dashboard) => print_bytes(format!("{:#}\n", dashboard.model()).as_bytes())?,
+            GenerateSubcommand::Manifests(manifests) => {
+                manifests.build_webhook_objects()?.iter().try_for_each(print_yaml_document)?
+            }
+            GenerateSubcommand::Audit(installation) => {
+                installation.build_audit_objects()?.iter().try_for_each(print_yaml_document)?
+            }
+            GenerateSubcommand::Alerts(alerts) => print_yaml_document(&alerts.build_rules_document()?)?,
+            GenerateSubcommand::Dashboard(dashboard) => {
+                print_bytes(format!("{:#}\n", dashboard.build_grafana_json()).as_bytes())?
+            }
         }
         Ok(ExitCode::SUCCESS)
     }

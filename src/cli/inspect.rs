@@ -6,9 +6,9 @@ use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
 use super::args::project::{FileAccess, LoadedProject, ProjectArgs};
-use super::failure::Failure;
+use super::failure::CliError;
 use super::output::print_report;
-use crate::check::model_among_others;
+use crate::check::into_model_with_detected_topology;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
 use crate::policy::Policies;
@@ -17,10 +17,10 @@ use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset
 use crate::yaml::Diagnostic;
 
 /// The exit code if no Kubernetes object could be read.
-const NOTHING: u8 = 3;
+const EXIT_NO_OBJECTS: u8 = 3;
 
 #[derive(Debug, Args)]
-pub(crate) struct Inspect {
+pub(crate) struct InspectCommand {
     #[command(flatten)]
     input: ProjectArgs,
     /// How models are printed.
@@ -28,25 +28,25 @@ pub(crate) struct Inspect {
     output: Format,
 }
 
-impl Inspect {
+impl InspectCommand {
     /// Prints the model of each Redis workload.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let settings = self.input.load_settings()?;
-        let input = self.input.resolve(&settings)?;
+        let input = self.input.resolve_input(&settings)?;
         let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
         let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
-            .map_err(|error| Failure::Run(error.to_string()))?;
+            .map_err(|error| CliError::Run(error.to_string()))?;
         let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
-        let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
+        let models = build_models_with_origins(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
         print_report(self.output, &models)?;
-        Ok(if project.objects() == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
+        Ok(if project.objects() == 0 { ExitCode::from(EXIT_NO_OBJECTS) } else { ExitCode::SUCCESS })
     }
 }
 
-fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
+fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
     let mut places = Vec::new();
     print_diagnostics(&find_misplaced(&workloads));
-    print_diagnostics(&name_refused(&workloads));
+    print_diagnostics(&explain_resources_without_workloads(&workloads));
     for workload in workloads.into_iter().filter(ManifestWorkload::is_made) {
         let mut workload_places = vec![Place::new(workload.name().clone(), Pointer::root())];
         workload_places.extend(Model::places(&workload.model_to_show()).into_iter().cloned());
@@ -66,13 +66,13 @@ fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspect
         let endpoint =
             Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).find_client_endpoint();
         let facts = ModelFacts { component: workload.made_name(), endpoint, purpose: workload.purpose(policies) };
-        models.push((Model { workload: *model_among_others(workload), spot, origins }, facts));
+        models.push((Model { workload: *into_model_with_detected_topology(workload), spot, origins }, facts));
     }
     Inspection(models)
 }
 
 /// Returns diagnostics that explain why an operator creates no workload for a custom resource, which then has no model.
-fn name_refused(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+fn explain_resources_without_workloads(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     for refused in workloads.iter().filter(|workload| !workload.is_made()) {
         for note in refused.notes() {

@@ -8,7 +8,7 @@ use crate::policy::{
 use crate::yaml::Diagnostic;
 
 /// Prints a notice if this run's settings differ from the installed webhook's, with the options that would match.
-pub(super) fn note_other_settings(policies: &Policies, installed: Option<&InstalledWebhookSettings>) {
+pub(super) fn warn_if_webhook_settings_differ(policies: &Policies, installed: Option<&InstalledWebhookSettings>) {
     let Some(InstalledWebhookSettings { defaults, .. }) = installed else { return };
     let own = policies.installation_defaults();
     if own == *defaults {
@@ -23,7 +23,7 @@ pub(super) fn note_other_settings(policies: &Policies, installed: Option<&Instal
 }
 
 /// Prints a notice for each namespace whose mode label has no effect. `includes_namespace` selects the namespaces.
-pub(super) fn note_idle_labels(
+pub(super) fn warn_of_ineffective_mode_labels(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     installed: Option<&InstalledWebhookSettings>,

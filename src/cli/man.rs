@@ -7,12 +7,12 @@ use std::{fs, io};
 use clap::{Args, Command};
 use clap_mangen::Man as Page;
 
-use super::failure::Failure;
+use super::failure::CliError;
 use super::output::print_bytes;
 
 /// Which pages.
 #[derive(Debug, Args)]
-pub(crate) struct Man {
+pub(crate) struct ManCommand {
     /// The command whose page is printed, such as `policy impact`; that of the program where none is named.
     #[arg(value_name = "COMMAND")]
     path: Vec<String>,
@@ -21,15 +21,15 @@ pub(crate) struct Man {
     dir: Option<PathBuf>,
 }
 
-impl Man {
+impl ManCommand {
     /// Prints the manual page of one command, or with `--dir` writes the pages of all commands.
-    pub(crate) fn run(&self, program: Command) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(&self, program: Command) -> Result<ExitCode, CliError> {
         let mut program = program.disable_help_subcommand(true);
         program.build();
         if let Some(folder) = &self.dir {
-            write_pages(&program, folder)?;
+            write_all_man_pages(&program, folder)?;
         } else {
-            let page = render_page(find_command(&program, &self.path)?)?;
+            let page = render_man_page(find_nested_subcommand(&program, &self.path)?)?;
             print_bytes(&page)?;
         }
         Ok(ExitCode::SUCCESS)
@@ -37,7 +37,7 @@ impl Man {
 }
 
 /// Returns the subcommand of `program` at `command_path`, such as `["policy", "impact"]`.
-fn find_command<'a>(program: &'a Command, command_path: &[String]) -> Result<&'a Command, Failure> {
+fn find_nested_subcommand<'a>(program: &'a Command, command_path: &[String]) -> Result<&'a Command, CliError> {
     let mut command = program;
     for name in command_path {
         let Some(subcommand) = command.find_subcommand(name) else {
@@ -45,33 +45,33 @@ fn find_command<'a>(program: &'a Command, command_path: &[String]) -> Result<&'a
             let choices =
                 if choices.is_empty() { "it has none".to_owned() } else { format!("one of {}", choices.join(", ")) };
             let parent = command.get_bin_name().unwrap_or_else(|| command.get_name());
-            return Err(Failure::Usage(format!("`{parent}` has no command `{name}`: {choices}")));
+            return Err(CliError::Usage(format!("`{parent}` has no command `{name}`: {choices}")));
         };
         command = subcommand;
     }
     Ok(command)
 }
 
-fn render_page(command: &Command) -> Result<Vec<u8>, Failure> {
+fn render_man_page(command: &Command) -> Result<Vec<u8>, CliError> {
     let source = concat!("plimsoll ", env!("CARGO_PKG_VERSION"));
     let mut page = Vec::new();
     let rendered = Page::new(command.clone()).source(source).manual("Plimsoll").render(&mut page);
-    rendered.map_err(|error| Failure::Run(error.to_string()))?;
+    rendered.map_err(|error| CliError::Run(error.to_string()))?;
     // The page's header needs an empty date argument, or the arguments after the date would shift by one position.
     Ok(String::from_utf8_lossy(&page).replacen(" 1  ", " 1 \"\" ", 1).into_bytes())
 }
 
-fn write_pages(program: &Command, folder: &Path) -> Result<(), Failure> {
-    fs::create_dir_all(folder).map_err(|error| write_failure(folder, &error))?;
+fn write_all_man_pages(program: &Command, folder: &Path) -> Result<(), CliError> {
+    fs::create_dir_all(folder).map_err(|error| build_write_error(folder, &error))?;
     let mut pending = vec![program];
     while let Some(command) = pending.pop() {
         let path = folder.join(Page::new(command.clone()).get_filename());
-        fs::write(&path, render_page(command)?).map_err(|error| write_failure(&path, &error))?;
+        fs::write(&path, render_man_page(command)?).map_err(|error| build_write_error(&path, &error))?;
         pending.extend(command.get_subcommands());
     }
     Ok(())
 }
 
-fn write_failure(path: &Path, error: &io::Error) -> Failure {
-    Failure::Run(format!("{}: {error}", path.display()))
+fn build_write_error(path: &Path, error: &io::Error) -> CliError {
+    CliError::Run(format!("{}: {error}", path.display()))
 }

@@ -9,10 +9,10 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::args::policies::Mode;
-use super::args::ruleset_notes::warn_of_unknown;
+use super::args::policies::ModeArg;
+use super::args::ruleset_notes::warn_of_unknown_rulesets;
 use super::args::text_file;
-use super::failure::Failure;
+use super::failure::CliError;
 use crate::kubernetes::{is_dns_label, text_at};
 use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, ImageAlias, MemorySize, Policies};
 use crate::rules::Ruleset;
@@ -32,7 +32,7 @@ const DEFAULT_IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
 const SELF_MANAGED_ARGS: [&str; 3] =
     ["--tls-secret=plimsoll-tls", "--tls-service=plimsoll", "--webhook-configuration=plimsoll"];
 const CERTIFICATES: &str = "certificates as PEM";
-const RETRY: &str = "workloads.retry.plimsoll.dev";
+const RETRY_WEBHOOK: &str = "workloads.retry.plimsoll.dev";
 const POD: &str = "/spec/template/spec";
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 
@@ -41,7 +41,7 @@ const CONTAINER: &str = "/spec/template/spec/containers/0";
 pub(crate) struct ManifestsCommand {
     /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
     #[arg(long, value_name = "MODE", value_enum)]
-    mode: Mode,
+    mode: ModeArg,
     /// Enforce in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep --mode.
     #[arg(long, value_name = "KEY=VALUE")]
     enforce_label: Option<EnforceLabel>,
@@ -57,12 +57,12 @@ pub(crate) struct ManifestsCommand {
     #[arg(long)]
     no_events: bool,
     #[command(flatten)]
-    installation: Installation,
+    installation: InstallationArgs,
 }
 
 /// The options that the webhook and the continuous audit share.
 #[derive(Debug, Args)]
-pub(crate) struct Installation {
+pub(crate) struct InstallationArgs {
     /// The image as your registry has it.
     #[arg(long, value_name = "IMAGE", default_value = DEFAULT_IMAGE, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     image: String,
@@ -90,24 +90,24 @@ pub(crate) struct Installation {
 
 impl ManifestsCommand {
     /// Returns the webhook's objects, in the order in which to apply them.
-    pub(crate) fn objects(&self) -> Result<Vec<Value>, Failure> {
-        self.mode.check_beside(self.enforce_label.as_ref())?;
-        let bundle = self.read_bundle()?;
+    pub(crate) fn build_webhook_objects(&self) -> Result<Vec<Value>, CliError> {
+        self.mode.reject_enforce_label_in_enforce_mode(self.enforce_label.as_ref())?;
+        let bundle = self.read_ca_bundle_as_base64()?;
         let is_self_managed = bundle.is_none() && !self.cert_manager;
         let manifests: &[&str] =
             if is_self_managed { &[RBAC, TLS, SERVER, WEBHOOKS] } else { &[RBAC, SERVER, WEBHOOKS] };
-        let mut objects = self.installation.objects(manifests)?;
+        let mut objects = self.installation.build_objects_from_yaml(manifests)?;
         for object in &mut objects {
             if object["kind"] == "Deployment" {
                 if let Some(label) = &self.enforce_label {
-                    insert_option(object, &format!("--enforce-label={label}"));
+                    insert_container_arg(object, &format!("--enforce-label={label}"));
                 }
-                insert_option(object, &format!("--mode={}", self.mode.name()));
+                insert_container_arg(object, &format!("--mode={}", self.mode.name()));
                 if is_self_managed {
                     use_self_managed_certificate(object);
                 }
                 if self.no_events
-                    && let Some(args) = args_of(object)
+                    && let Some(args) = container_args_mut(object)
                 {
                     args.push(json!("--no-events"));
                 }
@@ -118,7 +118,7 @@ impl ManifestsCommand {
                 rules.retain(|rule| rule["resources"] != json!(["events"]));
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
-            } else if object["kind"] == "PodDisruptionBudget" && !self.enforces_anywhere() {
+            } else if object["kind"] == "PodDisruptionBudget" && !self.enforces_in_any_namespace() {
                 // Requests are admitted while Plimsoll is down, so the PodDisruptionBudget need not block a node drain.
                 object["spec"]["maxUnavailable"] = json!("100%");
             }
@@ -126,16 +126,16 @@ impl ManifestsCommand {
         Ok(objects)
     }
 
-    fn enforces_anywhere(&self) -> bool {
-        matches!(self.mode, Mode::Enforce) || self.enforce_label.is_some()
+    fn enforces_in_any_namespace(&self) -> bool {
+        matches!(self.mode, ModeArg::Enforce) || self.enforce_label.is_some()
     }
 
     /// Reads the `--ca-bundle` file and returns it base64-encoded, for `caBundle`; `None` if the option is not given.
-    fn read_bundle(&self) -> Result<Option<String>, Failure> {
+    fn read_ca_bundle_as_base64(&self) -> Result<Option<String>, CliError> {
         let Some(file) = &self.ca_bundle else { return Ok(None) };
-        let (name, text) = text_file::read(file, CERTIFICATES)?;
+        let (name, text) = text_file::read_text_file(file, CERTIFICATES)?;
         if text.contains("PRIVATE KEY") || !text.contains("BEGIN CERTIFICATE") {
-            return Err(Failure::Usage(format!("{name}: expected {CERTIFICATES}")));
+            return Err(CliError::Usage(format!("{name}: expected {CERTIFICATES}")));
         }
         Ok(Some(STANDARD.encode(text)))
     }
@@ -148,15 +148,15 @@ impl ManifestsCommand {
         }
         let mut excluded = vec!["kube-system", namespace.as_str()];
         excluded.dedup();
-        for webhook in items(configuration, "/webhooks") {
+        for webhook in array_items_mut(configuration, "/webhooks") {
             webhook["clientConfig"]["service"]["namespace"] = json!(namespace);
             if let Some(ca_bundle) = ca_bundle {
                 webhook["clientConfig"]["caBundle"] = json!(ca_bundle);
             }
-            if !self.enforces_anywhere() {
-                fail_open(webhook);
+            if !self.enforces_in_any_namespace() {
+                make_webhook_fail_open(webhook);
             }
-            for requirement in items(webhook, "/namespaceSelector/matchExpressions") {
+            for requirement in array_items_mut(webhook, "/namespaceSelector/matchExpressions") {
                 if requirement["key"] == "kubernetes.io/metadata.name" {
                     requirement["values"] = json!(excluded);
                 }
@@ -165,17 +165,17 @@ impl ManifestsCommand {
         if let Some(label) = &self.enforce_label
             && let Some(webhooks) = configuration["webhooks"].as_array_mut()
         {
-            *webhooks = fail_closed_by_label(std::mem::take(webhooks), label);
+            *webhooks = fail_closed_only_in_labelled_namespaces(std::mem::take(webhooks), label);
         }
     }
 }
 
-impl Installation {
+impl InstallationArgs {
     /// Returns the continuous audit's objects, in the order in which to apply them.
-    pub(crate) fn audit_objects(&self) -> Result<Vec<Value>, Failure> {
-        let mut objects = self.objects(&[AUDIT_RBAC, AUDIT])?;
+    pub(crate) fn build_audit_objects(&self) -> Result<Vec<Value>, CliError> {
+        let mut objects = self.build_objects_from_yaml(&[AUDIT_RBAC, AUDIT])?;
         for object in &mut objects {
-            for argument in items(object, &format!("{CONTAINER}/args")) {
+            for argument in array_items_mut(object, &format!("{CONTAINER}/args")) {
                 if has_prefix(argument, "--lease-namespace=") {
                     *argument = json!(format!("--lease-namespace={}", self.namespace));
                 }
@@ -185,17 +185,17 @@ impl Installation {
     }
 
     /// Returns the Namespace and the objects in the YAML `manifests`, with the installation options applied.
-    fn objects(&self, manifests: &[&str]) -> Result<Vec<Value>, Failure> {
-        warn_of_unknown(self.ruleset);
+    fn build_objects_from_yaml(&self, manifests: &[&str]) -> Result<Vec<Value>, CliError> {
+        warn_of_unknown_rulesets(self.ruleset);
         // An invalid profile fails here, rather than later when the Pods start.
         Policies::load_profile_with_ruleset(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
-            .map_err(|error| Failure::Usage(error.to_string()))?;
-        let mut objects = self.namespace_objects()?;
+            .map_err(|error| CliError::Usage(error.to_string()))?;
+        let mut objects = self.build_namespace_if_needed()?;
         for manifest in manifests {
-            for mut object in parse(manifest)? {
-                self.move_to_namespace(&mut object);
+            for mut object in parse_builtin_manifest(manifest)? {
+                self.set_install_namespace(&mut object);
                 if object["kind"] == "Deployment" {
-                    self.configure_deployment(&mut object);
+                    self.apply_options_to_deployment(&mut object);
                 }
                 objects.push(object);
             }
@@ -205,41 +205,41 @@ impl Installation {
 
     /// Returns the Namespace to create, unless it is `default` or `kube-*`. Only `plimsoll-system` gets the Pod
     /// Security label `restricted`, because in another namespace the label could block other Pods.
-    fn namespace_objects(&self) -> Result<Vec<Value>, Failure> {
+    fn build_namespace_if_needed(&self) -> Result<Vec<Value>, CliError> {
         match self.namespace.as_str() {
-            DEFAULT_NAMESPACE => parse(NAMESPACE),
+            DEFAULT_NAMESPACE => parse_builtin_manifest(NAMESPACE),
             name if name == "default" || name.starts_with("kube-") => Ok(Vec::new()),
             name => Ok(vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})]),
         }
     }
 
-    fn move_to_namespace(&self, object: &mut Value) {
+    fn set_install_namespace(&self, object: &mut Value) {
         if let Some(namespace) = object.pointer_mut("/metadata/namespace") {
             *namespace = json!(self.namespace);
         }
-        for subject in items(object, "/subjects") {
+        for subject in array_items_mut(object, "/subjects") {
             subject["namespace"] = json!(self.namespace);
         }
     }
 
-    fn configure_deployment(&self, deployment: &mut Value) {
+    fn apply_options_to_deployment(&self, deployment: &mut Value) {
         if let Some(container) = deployment.pointer_mut(CONTAINER) {
             container["image"] = json!(self.image);
         }
         for alias in self.image_like.iter().rev() {
-            insert_option(deployment, &format!("--image-like={alias}"));
+            insert_container_arg(deployment, &format!("--image-like={alias}"));
         }
         if let Some(size) = self.default_memory {
-            insert_option(deployment, &format!("--default-memory={size}"));
+            insert_container_arg(deployment, &format!("--default-memory={size}"));
         }
         if let Some(place) = &self.write_to {
-            insert_option(deployment, &format!("--write-to={place}"));
+            insert_container_arg(deployment, &format!("--write-to={place}"));
         }
         if let Some(ruleset) = self.ruleset {
-            insert_option(deployment, &format!("--ruleset={ruleset}"));
+            insert_container_arg(deployment, &format!("--ruleset={ruleset}"));
         }
         if let Some(profile) = &self.profile {
-            insert_option(deployment, &format!("--profile={profile}"));
+            insert_container_arg(deployment, &format!("--profile={profile}"));
         }
     }
 }
@@ -253,15 +253,15 @@ pub(super) fn parse_namespace(text: &str) -> Result<String, NamespaceError> {
     if is_dns_label(text) { Ok(text.to_owned()) } else { Err(NamespaceError) }
 }
 
-fn parse(yaml: &str) -> Result<Vec<Value>, Failure> {
-    serde_saphyr::from_multiple(yaml).map_err(|error| Failure::Run(format!("a built-in manifest is invalid: {error}")))
+fn parse_builtin_manifest(yaml: &str) -> Result<Vec<Value>, CliError> {
+    serde_saphyr::from_multiple(yaml).map_err(|error| CliError::Run(format!("a built-in manifest is invalid: {error}")))
 }
 
 /// Makes the API server admit requests when the webhook does not answer. The retry webhook loses its rules but stays
 /// registered, so that it keeps its `caBundle`.
-fn fail_open(webhook: &mut Value) {
+fn make_webhook_fail_open(webhook: &mut Value) {
     webhook["failurePolicy"] = json!("Ignore");
-    if webhook["name"] == RETRY
+    if webhook["name"] == RETRY_WEBHOOK
         && let Some(fields) = webhook.as_object_mut()
     {
         fields.shift_remove("rules");
@@ -269,24 +269,24 @@ fn fail_open(webhook: &mut Value) {
 }
 
 /// Restricts each webhook that fails closed to the labelled namespaces, and adds a copy that fails open for the others.
-fn fail_closed_by_label(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value> {
+fn fail_closed_only_in_labelled_namespaces(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value> {
     let mut scoped = Vec::new();
     for mut webhook in webhooks {
         if webhook["failurePolicy"] != "Fail" {
             scoped.push(webhook);
             continue;
         }
-        scoped.push(select_namespaces(webhook.clone(), "In", label));
-        if webhook["name"] != RETRY {
+        scoped.push(add_namespace_selector_requirement(webhook.clone(), "In", label));
+        if webhook["name"] != RETRY_WEBHOOK {
             webhook["name"] = json!(text_at(&webhook, "/name").replace(".plimsoll.dev", "-unenforced.plimsoll.dev"));
-            fail_open(&mut webhook);
-            scoped.push(select_namespaces(webhook, "NotIn", label));
+            make_webhook_fail_open(&mut webhook);
+            scoped.push(add_namespace_selector_requirement(webhook, "NotIn", label));
         }
     }
     scoped
 }
 
-fn select_namespaces(mut webhook: Value, selector_operator: &str, label: &EnforceLabel) -> Value {
+fn add_namespace_selector_requirement(mut webhook: Value, selector_operator: &str, label: &EnforceLabel) -> Value {
     if let Some(requirements) = webhook["namespaceSelector"]["matchExpressions"].as_array_mut() {
         requirements.push(json!({"key": label.key, "operator": selector_operator, "values": [label.value]}));
     }
@@ -300,25 +300,25 @@ fn use_self_managed_certificate(deployment: &mut Value) {
             fields.shift_remove(field);
         }
     }
-    if let Some(args) = args_of(deployment) {
+    if let Some(args) = container_args_mut(deployment) {
         args.retain(|argument| !has_prefix(argument, "--tls-"));
         args.extend(SELF_MANAGED_ARGS.map(Value::from));
     }
 }
 
 /// Inserts `option` into the container's `args`, right after the subcommand.
-fn insert_option(deployment: &mut Value, option: &str) {
-    if let Some(args) = args_of(deployment) {
+fn insert_container_arg(deployment: &mut Value, option: &str) {
+    if let Some(args) = container_args_mut(deployment) {
         args.insert(1, json!(option));
     }
 }
 
-fn args_of(deployment: &mut Value) -> Option<&mut Vec<Value>> {
+fn container_args_mut(deployment: &mut Value) -> Option<&mut Vec<Value>> {
     deployment.pointer_mut(CONTAINER)?.get_mut("args")?.as_array_mut()
 }
 
 /// Returns the items of the array at a JSON pointer; an empty slice if there is no such array.
-fn items<'a>(object: &'a mut Value, pointer: &str) -> &'a mut [Value] {
+fn array_items_mut<'a>(object: &'a mut Value, pointer: &str) -> &'a mut [Value] {
     object.pointer_mut(pointer).and_then(Value::as_array_mut).map(Vec::as_mut_slice).unwrap_or_default()
 }
 

@@ -39,11 +39,11 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser, Subcommand};
 
-use self::args::file_names::mark_files;
+use self::args::file_names::escape_or_reject_option_like_file_names;
 use crate::kubernetes::{Quantity, to_printable_lines};
 use crate::manifests::{answer_as_helm, set_max_file_size};
 
-pub(crate) use self::failure::Failure;
+pub(crate) use self::failure::CliError;
 
 /// Keeps Redis on Kubernetes from running out of memory.
 ///
@@ -70,23 +70,23 @@ enum Command {
     /// See the webhook at work on this machine, without a cluster.
     ///
     /// Starts it on loopback and asks it, as an API server would, about a built-in release or about your manifests.
-    Try(r#try::Try),
+    Try(r#try::TryCommand),
     /// Set up a repository: write its plimsoll.toml.
     ///
     /// It writes the newest ruleset, a profile and each server's purpose. At a terminal it asks what it can't tell. It
     /// overwrites nothing, so `--webhook` and `--workflow` also work later (docs/init.md).
-    Init(Box<init::Init>),
+    Init(Box<init::InitCommand>),
     /// Check manifests, Kustomize overlays and Helm charts.
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
     /// where a manifest that may hold Redis could not be read or rendered, or where under `--strict` anything could not be read or determined.
-    Check(Box<check::Check>),
+    Check(Box<check::CheckArgs>),
     /// Apply the safe fixes to your files, or as a Helm post-renderer.
     ///
     /// Comments and layout are kept. The exit code is 1 if a file was refused or could not be read or, with `--diff`, if anything would change; 2 for
     /// wrong arguments or policies, or a missing path; else 0, also if findings are left.
-    Fix(Box<fix::Fix>),
+    Fix(Box<fix::FixCommand>),
     /// Audit the Redis that runs in a cluster, read only.
     ///
     /// It also says what enforcing the policies would do to each workload. Its findings and exit codes are those of
@@ -104,23 +104,23 @@ enum Command {
     /// `plimsoll audit -A -o json=FILE` saves them, and `plimsoll audit --watch` keeps them in the cluster.
     Report(Box<report::ReportCommand>),
     /// Show each server's settings, and where they come from.
-    Inspect(Box<inspect::Inspect>),
+    Inspect(Box<inspect::InspectCommand>),
     /// Work out the memory, maxmemory, claim and CPU for a data set.
     ///
     /// From your numbers (`plimsoll size --data 4Gi --writes 2000 --topology sentinel`) or from a running server. It shows the
     /// sum, and prints it as JSON, as a fragment of a manifest or as values of a chart.
-    Size(Box<size::Size>),
+    Size(Box<size::SizeCommand>),
     /// Explain a rule, a profile or a ruleset.
-    Explain(explain::Explain),
+    Explain(explain::ExplainCommand),
     /// List all rules.
-    Rules(rules::Rules),
+    Rules(rules::RulesCommand),
     /// Run the admission webhook in a cluster (see docs/install.md).
-    Serve(serve::Serve),
+    Serve(serve::ServeCommand),
     /// Test the webhook of a cluster with dry runs.
     ///
     /// It sends a Redis without maxmemory, and prints the mode in which the webhook acted. Nothing is stored. It requires the right
     /// to create StatefulSets and, in mode observe, RedisPolicyExceptions. The exit code is 1 if the test fails.
-    SelfTest(Box<self_test::SelfTest>),
+    SelfTest(Box<self_test::SelfTestCommand>),
     /// Check and test policies, and see which workloads they affect.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
@@ -130,18 +130,18 @@ enum Command {
     ///
     /// It also says whether those values still apply. `plimsoll why sts/redis` asks the cluster, `plimsoll why -` reads
     /// what is piped in.
-    Why(why::Why),
+    Why(why::WhyCommand),
     /// Print the objects that a cluster needs.
-    Generate(generate::Generate),
+    Generate(generate::GenerateCommand),
     /// Print a completion script for a shell.
     ///
     /// Bash reads it from `/etc/bash_completion.d/plimsoll`, zsh from a file `_plimsoll` in a folder of `$fpath`, fish from
     /// `~/.config/fish/completions/plimsoll.fish`.
-    Completions(completions::Completions),
+    Completions(completions::CompletionsCommand),
     /// Print a manual page, or write all of them.
     ///
     /// `plimsoll man check | man -l -` shows one; `plimsoll man --dir /usr/local/share/man/man1` installs all.
-    Man(man::Man),
+    Man(man::ManCommand),
 }
 
 /// Parses the command line of this process, runs the chosen command, and returns its exit code.
@@ -150,21 +150,21 @@ pub fn run() -> ExitCode {
     if let Some(code) = answer_as_helm() {
         return code;
     }
-    run_with(std::env::args_os().collect())
+    run_with_arguments(std::env::args_os().collect())
 }
 
-pub(crate) fn run_with(arguments: Vec<OsString>) -> ExitCode {
+pub(crate) fn run_with_arguments(arguments: Vec<OsString>) -> ExitCode {
     match run_command(arguments) {
         Ok(code) => code,
         Err(failure) => {
             let _ = writeln!(std::io::stderr(), "plimsoll: {}", to_printable_lines(&failure.to_string()));
-            ExitCode::from(failure.code())
+            ExitCode::from(failure.exit_code())
         }
     }
 }
 
-fn run_command(arguments: Vec<OsString>) -> Result<ExitCode, Failure> {
-    let Plimsoll { command, max_file_size } = help::parse_or_exit(&mark_files(arguments)?);
+fn run_command(arguments: Vec<OsString>) -> Result<ExitCode, CliError> {
+    let Plimsoll { command, max_file_size } = help::parse_or_exit(&escape_or_reject_option_like_file_names(arguments)?);
     if let Some(bytes) = max_file_size {
         set_max_file_size(bytes);
     }
@@ -187,7 +187,7 @@ fn run_command(arguments: Vec<OsString>) -> Result<ExitCode, Failure> {
         Command::Policy(policy) => policy.run(),
         Command::Why(why) => why.run(),
         Command::Completions(completions) => completions.run(Plimsoll::command()),
-        Command::Man(man) => man.run(help::group_options(Plimsoll::command())),
+        Command::Man(man) => man.run(help::group_options_under_headings(Plimsoll::command())),
     }
 }
 

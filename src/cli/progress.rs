@@ -17,9 +17,9 @@ const TICK: Duration = Duration::from_millis(100);
 const WITH_BAR: &str = "{spinner} {msg} [{bar:30}] {percent}% {elapsed}";
 const WITHOUT_BAR: &str = "{spinner} {msg} {elapsed}";
 
-static STATE: Mutex<Option<State>> = Mutex::new(None);
+static STATE: Mutex<Option<ProgressBarState>> = Mutex::new(None);
 
-struct State {
+struct ProgressBarState {
     /// The progress bar, which redraws only when it is changed.
     bar: ProgressBar,
     /// The name of the current stage. While it is `None`, no bar is drawn, because a credential plugin may still
@@ -31,12 +31,13 @@ struct State {
 }
 
 /// A guard that shows the progress bar until the guard is dropped or [`remove_bar`] is called.
-pub(super) struct Progress(());
+pub(super) struct ProgressGuard(());
 
-impl Progress {
+impl ProgressGuard {
     pub(super) fn start() -> Self {
         if io::stderr().is_terminal() {
-            *lock() = Some(State { bar: ProgressBar::no_length(), stage: None, done_before: 0, is_drawn: false });
+            *lock_bar_state() =
+                Some(ProgressBarState { bar: ProgressBar::no_length(), stage: None, done_before: 0, is_drawn: false });
             // If the thread can't be spawned, the command runs without a progress bar.
             let _ = thread::Builder::new().name("progress".to_owned()).spawn(draw_until_finished);
         }
@@ -44,31 +45,31 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for ProgressGuard {
     fn drop(&mut self) {
-        finish();
+        remove_bar();
     }
 }
 
 /// Shows `name` beside the progress bar, and restarts the bar from zero.
-pub(super) fn stage(name: &'static str) {
-    if let Some(state) = lock().as_mut() {
+pub(super) fn start_stage(name: &'static str) {
+    if let Some(state) = lock_bar_state().as_mut() {
         state.stage = Some(name);
         state.done_before = count_parallel_work().0;
     }
 }
 
 /// Hides the progress bar while `print` runs.
-pub(super) fn suspend(print: impl FnOnce()) {
-    match lock().as_ref() {
+pub(super) fn hide_bar_while(print: impl FnOnce()) {
+    match lock_bar_state().as_ref() {
         Some(state) if state.is_drawn => state.bar.suspend(print),
         _ => print(),
     }
 }
 
 /// Removes the progress bar permanently.
-pub(super) fn finish() {
-    if let Some(state) = lock().take() {
+pub(super) fn remove_bar() {
+    if let Some(state) = lock_bar_state().take() {
         if !state.is_drawn {
             state.bar.set_draw_target(ProgressDrawTarget::hidden());
         }
@@ -78,12 +79,12 @@ pub(super) fn finish() {
 
 fn draw_until_finished() {
     thread::sleep(DELAY);
-    while lock().as_mut().map(State::draw).is_some() {
+    while lock_bar_state().as_mut().map(ProgressBarState::draw).is_some() {
         thread::sleep(TICK);
     }
 }
 
-impl State {
+impl ProgressBarState {
     fn draw(&mut self) {
         let Some(stage) = self.stage else { return };
         let (done, total) = count_parallel_work();
@@ -103,6 +104,6 @@ impl State {
     }
 }
 
-fn lock() -> MutexGuard<'static, Option<State>> {
+fn lock_bar_state() -> MutexGuard<'static, Option<ProgressBarState>> {
     STATE.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,7 +6,7 @@ use crate::policy::{Policies, PurposeDeclaration, Target};
 use crate::rules::ruleset::{self, Ruleset};
 
 /// Prints a note for each workload that a `[[purpose]]` entry of plimsoll.toml names but the manifests lack.
-pub(super) fn note_unmatched(project: &Project, declarations: &[PurposeDeclaration]) {
+pub(super) fn warn_of_unmatched_purpose_entries(project: &Project, declarations: &[PurposeDeclaration]) {
     for declaration in declarations {
         for name in &declaration.workloads {
             let single = PurposeDeclaration { workloads: vec![name.clone()], ..declaration.clone() };
@@ -18,20 +18,23 @@ pub(super) fn note_unmatched(project: &Project, declarations: &[PurposeDeclarati
 }
 
 /// Prints a note if a workload has a purpose, but the ruleset of its policy is too old to use purposes.
-pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a ManifestSet>, policies: &Policies) {
+pub(super) fn warn_if_ruleset_ignores_purposes<'a>(
+    sets: impl IntoIterator<Item = &'a ManifestSet>,
+    policies: &Policies,
+) {
     if !policies.any_policy(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
         return;
     }
     for workload in sets.into_iter().flat_map(|set| set.workloads_under(Some(policies))) {
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         if !ruleset::should_infer_and_respect_server_purpose(policy.ruleset) && workload.purpose(policies).is_some() {
-            return note_older_ruleset();
+            return warn_that_purposes_need_newer_ruleset();
         }
     }
 }
 
 /// Prints a note that declared purposes take effect only under a newer ruleset, and names that ruleset.
-pub(super) fn note_older_ruleset() {
+pub(super) fn warn_that_purposes_need_newer_ruleset() {
     let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
     print_note(format!("declared purposes change no value yet; name ruleset {ruleset}"));
 }

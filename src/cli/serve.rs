@@ -14,7 +14,7 @@ use kube::Client;
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::Failure;
+use super::CliError;
 use super::args::log::LogArgs;
 use super::args::managed_certificate::ManagedCertificateArgs;
 use super::args::policies::PolicyArgs;
@@ -33,8 +33,8 @@ const MIN_MEMORY_BUDGET: usize = 8 << 20;
 /// Every flag has an environment variable; the flag wins.
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[command(mut_arg("ruleset", refuse_latest))]
-pub(crate) struct Serve {
+#[command(mut_arg("ruleset", disallow_latest_ruleset))]
+pub(crate) struct ServeCommand {
     /// Where the API server sends reviews, over TLS. `[::]` is IPv6 and IPv4, or IPv4 alone on a machine without IPv6.
     #[arg(long, env = "PLIMSOLL_LISTEN", value_name = "ADDRESS", default_value = "[::]:9443")]
     listen: SocketAddr,
@@ -67,7 +67,7 @@ pub(crate) struct Serve {
     #[serde(flatten)]
     log: LogArgs,
     /// The memory that all reviews together may take, such as 64Mi; without it half of the container's limit.
-    #[arg(long, env = "PLIMSOLL_MEMORY_BUDGET", value_name = "AMOUNT", value_parser = parse_bytes)]
+    #[arg(long, env = "PLIMSOLL_MEMORY_BUDGET", value_name = "AMOUNT", value_parser = parse_memory_budget)]
     memory_budget: Option<usize>,
     /// For how many seconds connections are still accepted after readiness has ended: until then others may be sent here.
     #[arg(long, env = "PLIMSOLL_SHUTDOWN_DELAY", value_name = "SECONDS", default_value_t = 5)]
@@ -81,43 +81,43 @@ pub(crate) struct Serve {
     print_config: bool,
 }
 
-fn refuse_latest(ruleset_option: clap::Arg) -> clap::Arg {
+fn disallow_latest_ruleset(ruleset_option: clap::Arg) -> clap::Arg {
     let help = "The version whose rules the profile enforces, such as 0.7; without it, rules after 0.1 warn at most";
     ruleset_option.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
 }
 
-impl Serve {
+impl ServeCommand {
     /// Serves until SIGTERM or SIGINT.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
-        self.policies.mode().check_beside(self.enforce_label.as_ref())?;
-        let mut policies = self.policies.load()?;
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
+        self.policies.mode().reject_enforce_label_in_enforce_mode(self.enforce_label.as_ref())?;
+        let mut policies = self.policies.load_policies()?;
         policies.enforce_label = self.enforce_label.clone().map(Arc::new);
         if self.print_config {
-            let text = serde_json::to_string_pretty(&self).map_err(|error| Failure::Run(error.to_string()))?;
-            writeln!(io::stdout(), "{text}").map_err(|error| Failure::Run(error.to_string()))?;
+            let text = serde_json::to_string_pretty(&self).map_err(|error| CliError::Run(error.to_string()))?;
+            writeln!(io::stdout(), "{text}").map_err(|error| CliError::Run(error.to_string()))?;
             return Ok(ExitCode::SUCCESS);
         }
-        let certificate = self.certificate()?;
-        self.log.start();
+        let certificate = self.choose_tls_certificate()?;
+        self.log.init_logging();
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.enable_all().max_blocking_threads(BLOCKING_THREADS).build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
-        let result = runtime.block_on(self.serve(policies, certificate));
+        let runtime = runtime.map_err(|error| CliError::Run(format!("can't start threads: {error}")))?;
+        let result = runtime.block_on(self.serve_until_signal(policies, certificate));
         runtime.shutdown_background(); // A review that runs past its deadline must not delay the exit.
         result.map(|()| ExitCode::SUCCESS)
     }
 
-    async fn serve(&self, policies: Policies, certificate: Certificate) -> Result<(), Failure> {
-        let signal_error = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
+    async fn serve_until_signal(&self, policies: Policies, certificate: Certificate) -> Result<(), CliError> {
+        let signal_error = |error: io::Error| CliError::Run(format!("can't install signal handlers: {error}"));
         let mut terminate = signal(SignalKind::terminate()).map_err(signal_error)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(signal_error)?;
-        let client = self.client().await?;
-        let names = self.managed.names(client.default_namespace());
+        let client = self.connect_to_api_server().await?;
+        let names = self.managed.to_certificate_object_names(client.default_namespace());
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
         let mut leader = managed.clone().map(CertificateLeader::new);
         let quotas = Arc::new(QuotaWatch::start(client.clone()));
         let nodes = NodeWatch::start_watching(client.clone());
-        let watch = self.watch_policies(&client, &policies).await;
+        let watch = self.start_policy_watch(&client, &policies).await;
         let mut watch = watch.map(|watch| watch.beside(Arc::clone(&quotas)));
         let policies = watch.as_mut().map_or(policies, PolicyWatch::policies);
         let lookups = ClusterLookups::new(client.clone()).with_quotas(quotas).with_node_watch(nodes);
@@ -129,12 +129,12 @@ impl Serve {
             client_ca: self.client_ca.clone(),
             policies,
             lookups: Arc::new(lookups),
-            limits: self.limits(),
+            limits: self.build_server_limits(),
         };
         let memory_budget = config.limits.memory_budget;
         let mut server = Server::start_with_certificate_watch(config, managed).map_err(|error| match error {
-            StartError::Tls(error) => Failure::Usage(error.to_string()),
-            error @ StartError::Listen { .. } => Failure::Run(error.to_string()),
+            StartError::Tls(error) => CliError::Usage(error.to_string()),
+            error @ StartError::Listen { .. } => CliError::Run(error.to_string()),
         })?;
         let metrics = server.metrics_addr().map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(listen = %server.addr(), metrics, memory_budget, "serving");
@@ -146,13 +146,13 @@ impl Serve {
         }
         server.set_workload_index(WorkloadIndex::start_watches(&client, missing_kinds));
         tokio::select! {
-            () = lead(leader.as_mut()) => {}
+            () = maintain_certificate_forever(leader.as_mut()) => {}
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
         tracing::info!("stopping");
         let drained = tokio::select! {
-            (drained, ()) = join(server.shutdown(), resign(leader)) => drained,
+            (drained, ()) = join(server.shutdown(), release_certificate_lease(leader)) => drained,
             _ = interrupt.recv() => false,
         };
         if !drained {
@@ -161,16 +161,17 @@ impl Serve {
         Ok(())
     }
 
-    fn limits(&self) -> Limits {
+    fn build_server_limits(&self) -> Limits {
         let defaults = Limits::default();
-        let memory_budget = self.memory_budget.or_else(|| Some(memory_limit()? / 2)).unwrap_or(defaults.memory_budget);
+        let memory_budget =
+            self.memory_budget.or_else(|| Some(read_cgroup_memory_limit()? / 2)).unwrap_or(defaults.memory_budget);
         Limits { shutdown_delay: Duration::from_secs(self.shutdown_delay.into()), memory_budget, ..defaults }
     }
 
     /// Starts watching the cluster's policy objects. If the policies come from files, watches only the Namespaces, or
     /// returns `None` if the policies don't need them.
-    async fn watch_policies(&self, client: &Client, policies: &Policies) -> Option<PolicyWatch> {
-        if !self.policies.are_files() {
+    async fn start_policy_watch(&self, client: &Client, policies: &Policies) -> Option<PolicyWatch> {
+        if !self.policies.has_policy_files() {
             return Some(PolicyWatch::start_for_cluster(client.clone(), policies.clone()).await);
         }
         if policies.needs_namespaces() {
@@ -179,34 +180,34 @@ impl Serve {
         None
     }
 
-    fn certificate(&self) -> Result<Certificate, Failure> {
-        if self.managed.is_given() {
+    fn choose_tls_certificate(&self) -> Result<Certificate, CliError> {
+        if self.managed.is_enabled() {
             return Ok(Certificate::Loopback); // An untrusted placeholder until the Secret's certificate is loaded.
         }
         let (Some(certificate), Some(key)) = (self.tls_cert.clone(), self.tls_key.clone()) else {
             let message = "the API server calls webhooks over TLS only: give --tls-cert FILE and --tls-key FILE, or --tls-secret NAME";
-            return Err(Failure::Usage(message.to_owned()));
+            return Err(CliError::Usage(message.to_owned()));
         };
         Ok(Certificate::Files { certificate, key })
     }
 
     /// Connects to the API server without retries. An admission request is waiting for each look-up, so a failed
     /// look-up counts as unknown at once.
-    async fn client(&self) -> Result<Client, Failure> {
+    async fn connect_to_api_server(&self) -> Result<Client, CliError> {
         let connection = Connection { kubeconfig: self.kubeconfig.clone(), ..Connection::default() };
-        connection.connect().await.map_err(|error| Failure::Usage(error.to_string()))
+        connection.connect().await.map_err(|error| CliError::Usage(error.to_string()))
     }
 }
 
 /// Maintains the managed certificate, if there is one. Never returns.
-async fn lead(leader: Option<&mut CertificateLeader>) {
+async fn maintain_certificate_forever(leader: Option<&mut CertificateLeader>) {
     match leader {
         Some(leader) => leader.run().await,
         None => std::future::pending().await,
     }
 }
 
-async fn resign(leader: Option<CertificateLeader>) {
+async fn release_certificate_lease(leader: Option<CertificateLeader>) {
     if let Some(mut leader) = leader {
         leader.release_lease().await;
     }
@@ -218,13 +219,13 @@ async fn resign(leader: Option<CertificateLeader>) {
 struct MemoryBudgetError;
 
 /// Parses `--memory-budget`, a Kubernetes quantity such as `48Mi`, into bytes.
-fn parse_bytes(text: &str) -> Result<usize, MemoryBudgetError> {
+fn parse_memory_budget(text: &str) -> Result<usize, MemoryBudgetError> {
     let bytes = Quantity::parse(text).ok().and_then(|amount| usize::try_from(amount.bytes()?).ok());
     bytes.filter(|bytes| *bytes >= MIN_MEMORY_BUDGET).ok_or(MemoryBudgetError)
 }
 
 /// Returns the cgroup memory limit of this process's container, in bytes; `None` if there is no limit.
-fn memory_limit() -> Option<usize> {
+fn read_cgroup_memory_limit() -> Option<usize> {
     let files = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
     let limit: u64 = files.iter().find_map(|file| fs::read_to_string(file).ok())?.trim().parse().ok()?;
     // cgroup v1 reports "no limit" as a number that is larger than any machine's memory.
@@ -239,17 +240,17 @@ mod tests {
     #[derive(clap::Parser)]
     struct Alone {
         #[command(flatten)]
-        serve: Serve,
+        serve: ServeCommand,
     }
 
-    fn serve(arguments: &[&str]) -> Serve {
+    fn serve(arguments: &[&str]) -> ServeCommand {
         Alone::try_parse_from([&["serve"], arguments].concat()).unwrap().serve
     }
 
     #[track_caller]
     fn refuses(arguments: &[&str], expected_message: &str) {
         let failure = serve(arguments).run().unwrap_err();
-        assert_eq!(failure.code(), 2);
+        assert_eq!(failure.exit_code(), 2);
         assert!(failure.to_string().contains(expected_message), "{failure}");
     }
 

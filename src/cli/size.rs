@@ -7,16 +7,16 @@ use clap::{Args, ValueEnum};
 
 use super::args::cluster_settings::ClusterSettingsArgs;
 use super::args::running::AccessArgs;
-use super::args::settings::FILE;
+use super::args::settings::SETTINGS_FILE_NAME;
 use super::args::text_file;
-use super::failure::Failure;
-use super::output::{print_bytes, print_document};
+use super::failure::CliError;
+use super::output::{print_bytes, print_yaml_document};
 use crate::kubernetes::is_dns_label;
 use crate::policy::ALL_PROFILE_NAMES;
 use crate::purpose::Purpose;
 use crate::sizing::{self, Document, Given, Load, PersistenceKind, Profile, Sizes, TopologyKind};
 
-const POLICIES: [&str; 8] = [
+const EVICTION_POLICIES: [&str; 8] = [
     "noeviction",
     "allkeys-lru",
     "allkeys-lfu",
@@ -28,7 +28,7 @@ const POLICIES: [&str; 8] = [
 ];
 
 #[derive(Debug, Args)]
-pub(crate) struct Size {
+pub(crate) struct SizeCommand {
     #[command(flatten)]
     settings: ClusterSettingsArgs,
 
@@ -66,7 +66,7 @@ pub(crate) struct Size {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(..=100))]
     replicas: Option<u16>,
     /// The eviction policy [default: noeviction; for a cache, or with neither purpose nor persistence, allkeys-lru].
-    #[arg(long, value_name = "POLICY", value_parser = POLICIES)]
+    #[arg(long, value_name = "POLICY", value_parser = EVICTION_POLICIES)]
     maxmemory_policy: Option<String>,
     /// How the sizes are printed [default: text; with --chart values].
     #[arg(short, long, value_name = "FORMAT", value_enum)]
@@ -101,30 +101,33 @@ enum Output {
     Values,
 }
 
-impl Size {
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+impl SizeCommand {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         if self.chart.is_some() && self.output.is_some_and(|output| output != Output::Values) {
-            return Err(Failure::Usage("--chart prints values; leave out --output".to_owned()));
+            return Err(CliError::Usage("--chart prints values; leave out --output".to_owned()));
         }
         if !is_dns_label(&self.name) {
-            return Err(Failure::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
+            return Err(CliError::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
-        let given = self.given(self.choose_profile()?);
-        let load = Load::new(given.or(self.measure()?)).map_err(|error| Failure::Usage(error.to_string()))?;
+        let given = self.collect_sizing_options(self.choose_profile()?);
+        let load =
+            Load::new(given.or(self.measure_server_load()?)).map_err(|error| CliError::Usage(error.to_string()))?;
         let sizes = Sizes::of(load);
         match (&self.chart, self.output) {
             (Some(chart), _) => {
-                print_commented(
+                print_document_with_comments(
                     &sizing::chart_values(&sizes, &chart.replace('/', "-"), &self.name)
-                        .map_err(|error| Failure::Usage(error.to_string()))?,
+                        .map_err(|error| CliError::Usage(error.to_string()))?,
                 )?;
             }
-            (None, Some(Output::Manifest)) => print_commented(&sizing::manifest_fragment(&sizes, &self.name))?,
+            (None, Some(Output::Manifest)) => {
+                print_document_with_comments(&sizing::manifest_fragment(&sizes, &self.name))?
+            }
             (None, Some(Output::Deploy)) => {
                 let advice =
                     "-o deploy makes one server; for this topology name a chart, as in `--chart cloudpirates-redis`";
-                let documents = sizing::whole_manifest(&sizes, &self.name).ok_or(Failure::Usage(advice.to_owned()))?;
-                documents.iter().try_for_each(print_commented)?;
+                let documents = sizing::whole_manifest(&sizes, &self.name).ok_or(CliError::Usage(advice.to_owned()))?;
+                documents.iter().try_for_each(print_document_with_comments)?;
             }
             (None, Some(Output::Json)) => print_bytes(format!("{:#}\n", sizing::to_json(&sizes)).as_bytes())?,
             (None, _) => print_bytes(sizing::to_text(&sizes).as_bytes())?,
@@ -132,20 +135,21 @@ impl Size {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn choose_profile(&self) -> Result<Option<Profile>, Failure> {
+    fn choose_profile(&self) -> Result<Option<Profile>, CliError> {
         if self.profile.is_some() {
             return Ok(self.profile);
         }
-        let Some(name) = self.settings.load_profile() else { return Ok(None) };
+        let Some(name) = self.settings.load_profile_from_settings_file() else { return Ok(None) };
         match Profile::from_str(&name, false) {
             Ok(profile) => Ok(Some(profile)),
-            Err(_) => {
-                Err(Failure::Usage(format!("{FILE}: unknown profile; write one of {}", ALL_PROFILE_NAMES.join(", "))))
-            }
+            Err(_) => Err(CliError::Usage(format!(
+                "{SETTINGS_FILE_NAME}: unknown profile; write one of {}",
+                ALL_PROFILE_NAMES.join(", ")
+            ))),
         }
     }
 
-    fn given(&self, profile: Option<Profile>) -> Given {
+    fn collect_sizing_options(&self, profile: Option<Profile>) -> Given {
         Given {
             data_bytes: self.data,
             purpose: self.purpose,
@@ -164,23 +168,23 @@ impl Size {
     }
 
     /// Returns the load measured from `--info` or `--live-address`; an empty load if neither option is given.
-    fn measure(&self) -> Result<Given, Failure> {
+    fn measure_server_load(&self) -> Result<Given, CliError> {
         let (source, answers) = match (&self.info, &self.live_address) {
             (Some(path), _) => {
-                let (name, text) = text_file::read(path, "the output of `redis-cli info`")?;
-                sizing::check_one_server(&text).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
+                let (name, text) = text_file::read_text_file(path, "the output of `redis-cli info`")?;
+                sizing::check_one_server(&text).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
                 (name, sizing::parse_info(&text))
             }
-            (None, Some(address)) => (address.clone(), self.access.ask_one(address, &["save"])?),
+            (None, Some(address)) => (address.clone(), self.access.query_single_server(address, &["save"])?),
             (None, None) => return Ok(Given::default()),
         };
-        sizing::read_server(&answers, self.shards).map_err(|error| Failure::Usage(format!("{source}: {error}")))
+        sizing::read_server(&answers, self.shards).map_err(|error| CliError::Usage(format!("{source}: {error}")))
     }
 }
 
-fn print_commented(document: &Document) -> Result<(), Failure> {
+fn print_document_with_comments(document: &Document) -> Result<(), CliError> {
     for comment in &document.comments {
         print_bytes(format!("# {comment}\n").as_bytes())?;
     }
-    print_document(&document.body)
+    print_yaml_document(&document.body)
 }

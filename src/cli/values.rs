@@ -6,9 +6,9 @@ use clap::{Args, ValueEnum};
 use serde_json::{Map, Value};
 
 use super::args::workload::{GivenWorkload, WorkloadArgs};
-use super::failure::Failure;
-use super::output::{print_bytes, print_document};
-use crate::fix::{OwnedValues, find_owned_values};
+use super::failure::CliError;
+use super::output::{print_bytes, print_yaml_document};
+use crate::fix::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
 use crate::kubernetes::Kind;
 use crate::patch::ownership::{extract_owned_lines, still_owned};
 use crate::patch::resource_lines::{
@@ -19,11 +19,11 @@ use crate::redis::contains_no_password;
 use crate::report::MarkedWorkload;
 
 /// The exit code if no workload has a value that Plimsoll wrote.
-const NOTHING: u8 = 3;
+const EXIT_NO_OWNED_VALUES: u8 = 3;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub(crate) struct Values {
+pub(crate) struct ValuesCommand {
     #[command(flatten)]
     workload: WorkloadArgs,
     /// Where they are to be written.
@@ -39,43 +39,44 @@ enum Format {
     Chart,
 }
 
-impl Values {
+impl ValuesCommand {
     /// Prints a YAML document for each workload that has values set by Plimsoll.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let mut is_empty = true;
         let mut missing = Vec::new();
         let mut unreadable = Vec::new();
-        let workloads = self.workload.read()?;
-        for given in &workloads.found {
+        let workloads = self.workload.read_selected_workloads()?;
+        for given in &workloads.workloads {
             let name = &given.workload.object;
             if self.workload.all_namespaces && MarkedWorkload::read(&given.workload, &given.object).is_unreadable {
-                print_comment(&format!("{name}: its annotation {MARK_ANNOTATION} can't be read"))?;
+                print_yaml_comment(&format!("{name}: its annotation {MARK_ANNOTATION} can't be read"))?;
                 unreadable.push(name.to_string());
                 continue;
             }
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {
-                print_comment(&format!("{name}: Plimsoll wrote nothing into it"))?;
+                print_yaml_comment(&format!("{name}: Plimsoll wrote nothing into it"))?;
                 continue;
             };
             is_empty = false;
             match self.output {
-                Format::Patch => missing.extend(print_patch(given, lines)?),
+                Format::Patch => missing.extend(print_patch_and_list_omitted(given, lines)?),
                 // With `-A`, a workload without a known chart must not stop the output for the remaining workloads.
                 Format::Chart
-                    if self.workload.all_namespaces && find_owned_values(&given.workload, &given.object).is_none() =>
+                    if self.workload.all_namespaces
+                        && convert_owned_values_to_helm_values(&given.workload, &given.object).is_none() =>
                 {
-                    print_comment(&format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`"))?;
+                    print_yaml_comment(&format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`"))?;
                     missing.push(format!("those of {name}"));
                 }
-                Format::Chart => missing.extend(print_values(given)?),
+                Format::Chart => missing.extend(print_chart_values_and_list_omitted(given)?),
             }
         }
-        workloads.check_complete()?;
+        workloads.fail_if_list_is_incomplete()?;
         if !unreadable.is_empty() {
             let names = unreadable.join(", ");
-            return Err(Failure::Run(format!(
+            return Err(CliError::Run(format!(
                 "the mark of {names} can't be read: compare it with its manifest by hand"
             )));
         }
@@ -84,51 +85,53 @@ impl Values {
                 Format::Patch => "a password may stand beside that, so add it by hand as the last comments say",
                 Format::Chart => "the chart has no key for that, so apply what `-o patch` prints with a post-renderer",
             };
-            return Err(Failure::Run(format!("these values do NOT include {}: {advice}", missing.join(", "))));
+            return Err(CliError::Run(format!("these values do NOT include {}: {advice}", missing.join(", "))));
         }
-        Ok(if is_empty { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
+        Ok(if is_empty { ExitCode::from(EXIT_NO_OWNED_VALUES) } else { ExitCode::SUCCESS })
     }
 }
 
-fn print_comment(text: &str) -> Result<(), Failure> {
+fn print_yaml_comment(text: &str) -> Result<(), CliError> {
     print_bytes(format!("# {text}\n").as_bytes())
 }
 
 /// Prints a workload's owned values as a patch. Returns the names of the values that are omitted to protect passwords.
-fn print_patch(given: &GivenWorkload, mut patch: Value) -> Result<Vec<String>, Failure> {
+fn print_patch_and_list_omitted(given: &GivenWorkload, mut patch: Value) -> Result<Vec<String>, CliError> {
     let name = &given.workload.object;
-    let mut by_hand = take_out_secrets(&mut patch, &still_owned(&given.object));
+    let mut by_hand = remove_fields_with_passwords(&mut patch, &still_owned(&given.object));
     by_hand.extend(list_values_omitted_for_passwords(&given.object));
     // Kustomize replaces a custom resource's lists instead of merging them, so the output is not offered as a patch.
     if Kind::of(name).is_some_and(Kind::is_defined_by_crd) {
-        print_comment(&format!("{name}: lines for its manifest"))?;
+        print_yaml_comment(&format!("{name}: lines for its manifest"))?;
     } else {
         let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
-        print_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
+        print_yaml_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
     }
-    print_document(&patch)?;
-    by_hand.iter().try_for_each(|value| print_comment(&value.advice))?;
+    print_yaml_document(&patch)?;
+    by_hand.iter().try_for_each(|value| print_yaml_comment(&value.advice))?;
     Ok(by_hand.iter().map(|value| format!("{} of {name}", value.name)).collect())
 }
 
 /// Prints a workload's owned values as Helm values. Returns the names of the values for which the chart has no key.
-fn print_values(given: &GivenWorkload) -> Result<Vec<String>, Failure> {
+fn print_chart_values_and_list_omitted(given: &GivenWorkload) -> Result<Vec<String>, CliError> {
     let name = &given.workload.object;
-    let Some(OwnedValues { values, shared_keys, missing }) = find_owned_values(&given.workload, &given.object) else {
-        return Err(Failure::Usage(format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`")));
+    let Some(OwnedValuesForHelm { values, shared_keys, without_chart_key: missing }) =
+        convert_owned_values_to_helm_values(&given.workload, &given.object)
+    else {
+        return Err(CliError::Usage(format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`")));
     };
-    print_comment(&format!("{name}: values of its chart"))?;
-    print_comment("The chart may put them in another place than the webhook did, which restarts the Pods once.")?;
+    print_yaml_comment(&format!("{name}: values of its chart"))?;
+    print_yaml_comment("The chart may put them in another place than the webhook did, which restarts the Pods once.")?;
     for key in shared_keys {
-        print_comment(&format!("If your values set {key}, add this to its end: Helm does not merge it."))?;
+        print_yaml_comment(&format!("If your values set {key}, add this to its end: Helm does not merge it."))?;
     }
-    print_document(&values)?;
+    print_yaml_document(&values)?;
     Ok(missing)
 }
 
 /// Removes each container's `command`, `args` or `env` from `patch` if the field may contain a password, because a copy
 /// without the password would do harm. Returns the owned values that the user must then add by hand.
-fn take_out_secrets(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
+fn remove_fields_with_passwords(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
     let mut by_hand = Vec::new();
     let template = if patch["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
     for list in ["containers", "initContainers"] {
@@ -138,7 +141,7 @@ fn take_out_secrets(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
             {
                 if !container.get(field).is_none_or(contains_no_password) {
                     let removed_field = container.shift_remove(field).unwrap_or_default();
-                    by_hand.extend(describe_words(container, deliveries, owned, &removed_field));
+                    by_hand.extend(describe_directives_to_add_by_hand(container, deliveries, owned, &removed_field));
                 }
             }
         }
@@ -147,7 +150,7 @@ fn take_out_secrets(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
 }
 
 /// Returns instructions for appending by hand the owned directives that `removed_field` of the container contained.
-fn describe_words(
+fn describe_directives_to_add_by_hand(
     container: &Map<String, Value>,
     deliveries: &[&str],
     owned: &Mark,
@@ -188,7 +191,7 @@ mod tests {
             "spec": {"template": {"spec": {"containers": [container]}}},
         });
         let mut lines = extract_owned_lines(&object).unwrap();
-        let by_hand = take_out_secrets(&mut lines, &still_owned(&object));
+        let by_hand = remove_fields_with_passwords(&mut lines, &still_owned(&object));
         assert!(!lines.to_string().contains("hunter2"), "{lines}");
         assert!(lines["spec"]["template"]["spec"]["containers"][0]["args"].is_null(), "{lines}");
         assert!(by_hand[0].advice.starts_with("container redis: append `--maxmemory 768mb` to its args by hand"));

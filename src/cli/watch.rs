@@ -10,9 +10,9 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::cluster::ClusterArgs;
 use super::args::log::LogArgs;
-use super::failure::Failure;
+use super::failure::CliError;
 use crate::admission::{Health, serve_probes_and_metrics};
-use crate::audit::{AuditStatus, ContinuousAudit, LiveQueries};
+use crate::audit::{AuditStatus, ContinuousAudit, LiveQuerySettings};
 use crate::cluster::{Lease, replica_identity};
 use crate::policy::Policies;
 
@@ -37,7 +37,7 @@ pub(crate) struct WatchArgs {
 }
 
 /// The namespaces, policies and live queries of a continuous audit.
-pub(crate) struct Watched {
+pub(crate) struct ContinuousAuditConfig {
     /// The namespace to audit; `None` for the namespace of the kubeconfig context.
     pub(crate) namespace: Option<String>,
     pub(crate) all_namespaces: bool,
@@ -45,22 +45,22 @@ pub(crate) struct Watched {
     /// True if the cluster's policies and exceptions apply on top of `policies`.
     pub(crate) follows_cluster: bool,
     /// `None` if running servers are not queried.
-    pub(crate) live: Option<LiveQueries>,
+    pub(crate) live: Option<LiveQuerySettings>,
 }
 
 impl WatchArgs {
     /// Runs the continuous audit until SIGTERM or SIGINT.
-    pub(crate) fn run(&self, cluster: &ClusterArgs, config: Watched) -> Result<ExitCode, Failure> {
-        self.log.start();
+    pub(crate) fn run(&self, cluster: &ClusterArgs, config: ContinuousAuditConfig) -> Result<ExitCode, CliError> {
+        self.log.init_logging();
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
-        let result = runtime.block_on(self.watch(cluster, config));
+        let runtime = runtime.map_err(|error| CliError::Run(format!("can't start threads: {error}")))?;
+        let result = runtime.block_on(self.audit_until_signal(cluster, config));
         runtime.shutdown_background(); // An audit pass that is still running must not delay the exit.
         result.map(|()| ExitCode::SUCCESS)
     }
 
-    async fn watch(&self, cluster: &ClusterArgs, config: Watched) -> Result<(), Failure> {
-        let signal_error = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
+    async fn audit_until_signal(&self, cluster: &ClusterArgs, config: ContinuousAuditConfig) -> Result<(), CliError> {
+        let signal_error = |error: io::Error| CliError::Run(format!("can't install signal handlers: {error}"));
         let mut terminate = signal(SignalKind::terminate()).map_err(signal_error)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(signal_error)?;
         let cluster = cluster.connect().await?;
@@ -70,16 +70,16 @@ impl WatchArgs {
             reader: cluster.reader,
             namespace: (!config.all_namespaces).then_some(namespace),
             policies: config.policies,
-            follows_cluster: config.follows_cluster,
+            uses_cluster_policies: config.follows_cluster,
             live: config.live,
             status: Arc::default(),
         };
         let probes = self.metrics_listen.map(|address| serve_probes_and_metrics(address, Arc::clone(&audit.status)));
-        let _probes = probes.transpose().map_err(|error| Failure::Run(error.to_string()))?;
+        let _probes = probes.transpose().map_err(|error| CliError::Run(error.to_string()))?;
         let name = audit.namespace.as_ref().map_or(LEASE.to_owned(), |namespace| format!("{LEASE}-{namespace}"));
         let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &replica_identity());
         tokio::select! {
-            () = lead(&audit, &mut lease) => {}
+            () = run_audit_while_leader(&audit, &mut lease) => {}
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
@@ -90,21 +90,21 @@ impl WatchArgs {
 
 impl Health for AuditStatus {
     fn not_ready_reason(&self) -> Option<&'static str> {
-        self.obstacle()
+        self.not_ready_reason()
     }
 
     fn format_metrics(&self) -> String {
-        self.metrics()
+        self.encode_metrics()
     }
 }
 
 /// Runs the audit whenever this replica holds the Lease. Never returns.
-async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
+async fn run_audit_while_leader(audit: &ContinuousAudit, lease: &mut Lease) {
     lease.set_own_service_account_as_owner().await;
     loop {
         lease.acquire().await;
         tokio::select! {
-            () = audit.run() => {}
+            () = audit.run_forever() => {}
             () = lease.renew_until_lost() => {}
         }
     }

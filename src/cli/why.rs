@@ -5,16 +5,16 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::workload::WorkloadArgs;
-use super::failure::Failure;
+use super::failure::CliError;
 use super::output::print_report;
 use crate::report::{Format, MarkedWorkload, Marks};
 
 /// The exit code if no workload was found.
-const NOTHING: u8 = 3;
+const EXIT_NO_WORKLOADS: u8 = 3;
 
 /// The arguments.
 #[derive(Debug, Args)]
-pub(crate) struct Why {
+pub(crate) struct WhyCommand {
     #[command(flatten)]
     workload: WorkloadArgs,
     /// How the answer is printed.
@@ -22,19 +22,19 @@ pub(crate) struct Why {
     output: Format,
 }
 
-impl Why {
+impl WhyCommand {
     /// Prints the values that each workload's mark records.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         let mut marks = Marks { workloads: Vec::new() };
-        let workloads = self.workload.read()?;
-        for given in &workloads.found {
+        let workloads = self.workload.read_selected_workloads()?;
+        for given in &workloads.workloads {
             marks.workloads.push(MarkedWorkload::read(&given.workload, &given.object));
         }
         if marks.workloads.is_empty() {
-            return Ok(ExitCode::from(NOTHING));
+            return Ok(ExitCode::from(EXIT_NO_WORKLOADS));
         }
         print_report(self.output, &marks)?;
-        workloads.check_complete()?;
+        workloads.fail_if_list_is_incomplete()?;
         let has_unreadable = marks.workloads.iter().any(|workload| workload.is_unreadable);
         Ok(if has_unreadable { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }

@@ -8,7 +8,7 @@ use crate::yaml::{Diagnostic, EditError};
 
 /// The reason why a file is not edited. The message is printed after the file's name.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Cause {
+pub(super) enum FileRefusal {
     #[error("it changed after it was read; run `plimsoll fix` again")]
     ChangedMeanwhile,
     #[error("its encoding can't be kept; save it as UTF-8")]
@@ -41,9 +41,9 @@ pub(super) enum Cause {
     Io(#[from] io::Error),
 }
 
-impl Cause {
+impl FileRefusal {
     /// Returns the "not fixed" diagnostic for `file`, with advice if there is any.
-    pub(super) fn refuse(&self, file: &str) -> Diagnostic {
+    pub(super) fn to_diagnostic(&self, file: &str) -> Diagnostic {
         let refusal = Diagnostic::of_file(file, format!("not fixed: {self}"));
         let help = match self {
             Self::Encrypted => "make the changes with `sops edit`",

@@ -3,20 +3,23 @@
 use std::fs;
 use std::sync::Arc;
 
-use super::cause::Cause;
+use super::cause::FileRefusal;
 use super::file::EditedFile;
 use super::finding_id::FindingId;
-use super::run::Outcome;
+use super::run::FixRunOutcome;
 use crate::yaml::{self, split_parts};
 
-impl Outcome {
+impl FixRunOutcome {
     /// Adds the outcome of [`fix_releases`](super::fix_releases).
-    pub(crate) fn with_releases(mut self, releases: Self) -> Self {
+    pub(crate) fn merge_helm_outcome(mut self, releases: Self) -> Self {
         self.applied.extend(releases.applied);
-        self.by_hand
-            .retain(|fix| !releases.unfounded.contains(&(Arc::clone(&fix.file), FindingId::of(&fix.fixable.finding))));
-        self.left.retain(|unfixed| !releases.left.iter().any(|in_release| in_release.is_same_finding(unfixed)));
-        self.left.extend(releases.left);
+        self.manual_fixes.retain(|fix| {
+            !releases
+                .unrecommended_fixes
+                .contains(&(Arc::clone(&fix.file), FindingId::from_finding(&fix.fixable.finding)))
+        });
+        self.unfixed.retain(|unfixed| !releases.unfixed.iter().any(|in_release| in_release.is_same_finding(unfixed)));
+        self.unfixed.extend(releases.unfixed);
         self.unwritten.extend(releases.unwritten);
         self.added_memory = self.added_memory.saturating_add(releases.added_memory);
         for file in releases.files {
@@ -27,8 +30,8 @@ impl Outcome {
                 self.files.push(file);
                 continue;
             };
-            if combine(same_file, &file).is_none() {
-                self.refused.push(Cause::TwoFixes.refuse(&file.name));
+            if merge_edited_documents(same_file, &file).is_none() {
+                self.refused.push(FileRefusal::TwoFixes.to_diagnostic(&file.name));
             }
         }
         self
@@ -36,7 +39,7 @@ impl Outcome {
 }
 
 /// Copies the YAML documents that `other` changes into `file`; `None` if both change the same document.
-fn combine(file: &mut EditedFile, other: &EditedFile) -> Option<()> {
+fn merge_edited_documents(file: &mut EditedFile, other: &EditedFile) -> Option<()> {
     let [old_parts, own_parts, other_parts] =
         [&file.old_text, &file.new_text, &other.new_text].map(|text| split_parts(text.as_bytes()));
     if file.old_text != other.old_text || old_parts.len() != own_parts.len() || old_parts.len() != other_parts.len() {

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::finding_id::FindingId;
-use super::measure::{Ceiling, Measure};
-use super::restart::{gets_idle_policy, is_needless, lacks_maxmemory, may_watch};
-use super::selection::Selection;
-use crate::change::{JudgedEdit, RandomPlaces, judge_edit, list_new_findings};
+use super::measure::{MemoryCeiling, MemoryUsageCheck};
+use super::restart::{
+    adds_eviction_policy_without_maxmemory, causes_needless_restart, lacks_maxmemory, may_sentinels_monitor,
+};
+use super::selection::FixSelection;
+use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
@@ -31,7 +33,7 @@ pub(super) enum Danger {
     /// The change introduces a finding that fails `check`, or makes such a finding worse.
     NewFinding(FindingId),
     /// The server's data may not fit under a new memory limit or maxmemory.
-    Unmeasured,
+    DataMayNotFit,
     /// The restart loses keys, and the server is not known to be a cache. `effect` describes the loss.
     LosesData {
         /// The server's purpose if it is a queue or a store; otherwise `None`.
@@ -43,26 +45,26 @@ pub(super) enum Danger {
     LosesCluster,
     SharesFolder,
     /// The restart would undo `CONFIG SET appendonly yes`, which the user must run before a withheld suggestion.
-    UndoesStep,
+    UndoesAofPrecaution,
     /// The change would restart the server only to set CPU values or a default value.
-    Needless,
+    NeedlessRestart,
     /// The restart empties a cache that still needs a maxmemory, and adding that later would empty it again.
     LacksMaxmemory,
     /// The change sets an eviction policy without a maxmemory, so the policy would have no effect.
-    IdlePolicy,
+    EvictionPolicyWithoutMaxmemory,
     /// The Sentinels would restart at the same time as the servers of this workload.
-    WithServers(ObjectRef),
+    RestartsWithServers(ObjectRef),
 }
 
 /// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Effect {
+pub(crate) struct RolloutEffect {
     data: Option<DataOutcome>,
-    pub(super) measure: Option<Measure>,
+    pub(super) memory_check: Option<MemoryUsageCheck>,
     pub(super) description: String,
 }
 
-impl Effect {
+impl RolloutEffect {
     pub(super) fn loses_data(&self) -> bool {
         self.data > Some(DataOutcome::Unknown)
     }
@@ -74,7 +76,7 @@ pub(super) struct EditVerdict {
     pub(super) workload: ObjectRef,
     /// The changed objects that affect the workload.
     pub(super) documents: Vec<DocumentId>,
-    pub(super) effect: Effect,
+    pub(super) effect: RolloutEffect,
     pub(super) dangers: Vec<Danger>,
     /// The workload's model if the edit restarts its Pods; otherwise `None`.
     restarted: Option<Box<Workload>>,
@@ -82,24 +84,28 @@ pub(super) struct EditVerdict {
 
 impl Danger {
     /// Returns true if the danger comes from the restart itself, whichever change triggers it.
-    pub(super) fn is_of_restart(&self) -> bool {
+    pub(super) fn is_caused_by_restart(&self) -> bool {
         !matches!(
             self,
-            Self::Harm { .. } | Self::NewFinding(_) | Self::Unmeasured | Self::IdlePolicy | Self::DeclaresCache
+            Self::Harm { .. }
+                | Self::NewFinding(_)
+                | Self::DataMayNotFit
+                | Self::EvictionPolicyWithoutMaxmemory
+                | Self::DeclaresCache
         )
     }
 
     /// Returns true if the change is only postponed until another change is made.
-    pub(super) fn is_postponement(&self) -> bool {
-        matches!(self, Self::Needless | Self::LacksMaxmemory | Self::IdlePolicy)
+    pub(super) fn only_waits_for_another_change(&self) -> bool {
+        matches!(self, Self::NeedlessRestart | Self::LacksMaxmemory | Self::EvictionPolicyWithoutMaxmemory)
     }
 
     /// Returns true if `fix --new` may write the change once the user has taken the manual step in the message.
-    pub(super) fn has_step(&self) -> bool {
-        !matches!(self, Self::NewFinding(_) | Self::WithServers(_))
+    pub(super) fn can_be_written_after_manual_step(&self) -> bool {
+        !matches!(self, Self::NewFinding(_) | Self::RestartsWithServers(_))
     }
 
-    pub(super) fn is_refused(&self) -> bool {
+    pub(super) fn is_rejected_by_api_server(&self) -> bool {
         matches!(self, Self::Harm { is_refused: true, .. })
     }
 }
@@ -109,7 +115,7 @@ impl fmt::Display for Danger {
         match self {
             Self::Harm { message, step, .. } => write!(out, "{message}: {step}"),
             Self::NewFinding(id) => write!(out, "`check` would then fail for {0}; follow the advice of `plimsoll explain {0}` in the same change", id.rule),
-            Self::Unmeasured => {
+            Self::DataMayNotFit => {
                 let step = Precaution::CheckUsedMemory.format_instruction(false);
                 write!(out, "a full server would refuse writes or drop keys; first {step}")
             }
@@ -130,18 +136,18 @@ impl fmt::Display for Danger {
             Self::SharesFolder => {
                 out.write_str("its rolling update would put two servers on one folder; first set the strategy to Recreate")
             }
-            Self::UndoesStep => out.write_str(
+            Self::UndoesAofPrecaution => out.write_str(
                 "a restart would undo `CONFIG SET appendonly yes`; apply this together with the append-only file, and let no \
                  restart come between that step and the edit",
             ),
-            Self::Needless => {
+            Self::NeedlessRestart => {
                 out.write_str("a CPU value or a default is not worth a restart; it is written with the next change that is")
             }
             Self::LacksMaxmemory => {
                 out.write_str("the restart empties the cache, so it waits for the maxmemory, which would empty it again")
             }
-            Self::IdlePolicy => out.write_str("an eviction policy does nothing without a maxmemory, so it waits for that"),
-            Self::WithServers(servers) => write!(
+            Self::EvictionPolicyWithoutMaxmemory => out.write_str("an eviction policy does nothing without a maxmemory, so it waits for that"),
+            Self::RestartsWithServers(servers) => write!(
                 out,
                 "Sentinels would restart together with {servers}, which can leave no master. First deploy the other \
                  changes, and wait until the Sentinels agree on a master. A single change that restarts both needs a planned \
@@ -161,9 +167,9 @@ pub(super) struct EditedWorkload<'a> {
 }
 
 /// Judges each workload that differs between the `old` and the `new` manifests. Most of the cost is in `list_dangers`.
-pub(super) fn judge_sets(
+pub(super) fn judge_changed_workloads(
     [old, new]: [&ManifestSet; 2],
-    random_places: &RandomPlaces,
+    random_places: &RandomFieldDetector,
     policies: &Policies,
     list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
 ) -> Vec<EditVerdict> {
@@ -187,10 +193,10 @@ pub(super) fn judge_sets(
         Some(EditVerdict {
             owner: *owner,
             workload: new_workload.workload.object.clone(),
-            effect: Effect {
+            effect: RolloutEffect {
                 data: edit.change.data,
-                measure: edited.find_measure(),
-                description: edit.change.predict(),
+                memory_check: edited.find_required_memory_check(),
+                description: edit.change.describe_effect_of_applying(),
             },
             restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
             dangers: list_dangers(&edited),
@@ -202,8 +208,8 @@ pub(super) fn judge_sets(
 
 /// Adds a danger to each Sentinel workload that restarts together with its servers. Workloads that already have a
 /// danger are ignored, because their changes are about to be planned again.
-pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selection) {
-    if selection.holds_as_in_0_6 {
+pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict], selection: &FixSelection) {
+    if selection.withholds_as_in_0_6 {
         return;
     }
     let mut restarted = Vec::new();
@@ -212,8 +218,8 @@ pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selec
     }
     let mut joint_restarts = Vec::new();
     for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
-        if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_watch(sentinels, servers)) {
-            joint_restarts.push((*index, Danger::WithServers(servers.object.clone())));
+        if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_sentinels_monitor(sentinels, servers)) {
+            joint_restarts.push((*index, Danger::RestartsWithServers(servers.object.clone())));
         }
     }
     for (index, danger) in joint_restarts {
@@ -226,14 +232,14 @@ pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selec
 impl EditedWorkload<'_> {
     /// Lists all dangers of the edit. New findings are listed only if there is no other danger, because any other
     /// danger leads to a new plan.
-    pub(super) fn list_dangers(&self, selection: &Selection) -> Vec<Danger> {
-        let mut dangers = self.list_harms(selection);
+    pub(super) fn list_dangers(&self, selection: &FixSelection) -> Vec<Danger> {
+        let mut dangers = self.list_dangers_unrelated_to_restart(selection);
         dangers.extend(self.find_danger_of_restart(selection));
-        if dangers.is_empty() { self.list_new_findings(selection) } else { dangers }
+        if dangers.is_empty() { self.list_new_failing_findings(selection) } else { dangers }
     }
 
     /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
-    pub(super) fn list_harms(&self, selection: &Selection) -> Vec<Danger> {
+    pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
         let mut dangers = Vec::new();
         for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
         {
@@ -244,40 +250,45 @@ impl EditedWorkload<'_> {
                 rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::Refused));
             if is_refused || finding.severity >= Severity::Medium {
                 let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
-                let (id, message) = (FindingId::of(finding), finding.message.clone());
+                let (id, message) = (FindingId::from_finding(finding), finding.message.clone());
                 dangers.push(Danger::Harm { id, message, step, is_refused });
             }
         }
-        if self.servers().any(|(old_server, new_server)| self.is_unmeasured(old_server, new_server, selection)) {
-            dangers.push(Danger::Unmeasured);
-        }
-        if !selection.holds_as_in_0_6
-            && self.servers().any(|(old_server, new_server)| gets_idle_policy(old_server, new_server))
+        if self
+            .pair_old_and_new_servers()
+            .any(|(old_server, new_server)| self.needs_memory_check(old_server, new_server, selection))
         {
-            dangers.push(Danger::IdlePolicy);
+            dangers.push(Danger::DataMayNotFit);
+        }
+        if !selection.withholds_as_in_0_6
+            && self
+                .pair_old_and_new_servers()
+                .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server))
+        {
+            dangers.push(Danger::EvictionPolicyWithoutMaxmemory);
         }
         let was_known_cache = self.old.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys());
-        if !selection.holds_as_in_0_6 && self.is_known_cache() && !was_known_cache {
+        if !selection.withholds_as_in_0_6 && self.is_known_cache() && !was_known_cache {
             dangers.push(Danger::DeclaresCache);
         }
         dangers
     }
 
-    pub(super) fn list_new_findings(&self, selection: &Selection) -> Vec<Danger> {
+    pub(super) fn list_new_failing_findings(&self, selection: &FixSelection) -> Vec<Danger> {
         let mut findings = list_new_findings(self.old, self.new, self.policies);
-        findings.retain(|new| selection.fails(new));
-        findings.iter().map(|new| Danger::NewFinding(FindingId::of(&new.judged.finding))).collect()
+        findings.retain(|new| selection.finding_fails_check(new));
+        findings.iter().map(|new| Danger::NewFinding(FindingId::from_finding(&new.judged.finding))).collect()
     }
 
-    fn find_danger_of_restart(&self, selection: &Selection) -> Option<Danger> {
+    fn find_danger_of_restart(&self, selection: &FixSelection) -> Option<Danger> {
         let change = &self.edit.change;
         if !change.restarts {
             return None;
         }
-        if self.edit.overlaps {
+        if self.edit.overlaps_on_data_directory {
             return Some(Danger::SharesFolder);
         }
-        if self.edit.dissolves_cluster && !selection.holds_as_in_0_6 {
+        if self.edit.dissolves_cluster && !selection.withholds_as_in_0_6 {
             return Some(Danger::LosesCluster);
         }
         let purpose = self.new.purpose(self.policies);
@@ -285,27 +296,32 @@ impl EditedWorkload<'_> {
         let is_in_doubt =
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
         let key_keeping_purpose = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
-        let may_be_emptied = selection.holds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
+        let may_be_emptied = selection.withholds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
         if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
-            return Some(Danger::LosesData { purpose: key_keeping_purpose, effect: change.predict() });
+            return Some(Danger::LosesData {
+                purpose: key_keeping_purpose,
+                effect: change.describe_effect_of_applying(),
+            });
         }
-        if has_pending_step(self.new, self.policies, selection) {
-            return Some(Danger::UndoesStep);
+        if has_pending_aof_precaution(self.new, self.policies, selection) {
+            return Some(Danger::UndoesAofPrecaution);
         }
-        if selection.holds_as_in_0_6 {
+        if selection.withholds_as_in_0_6 {
             return None;
         }
-        if empties && self.waits_for_maxmemory(selection) {
+        if empties && self.still_lacks_required_maxmemory(selection) {
             return Some(Danger::LacksMaxmemory);
         }
         // An eviction policy without a maxmemory is withheld separately: it waits for the maxmemory, not for any
         // restart.
-        let has_idle_policy = self.servers().any(|(old_server, new_server)| gets_idle_policy(old_server, new_server));
-        (!has_idle_policy && is_needless(self.old, self.new)).then_some(Danger::Needless)
+        let has_idle_policy = self
+            .pair_old_and_new_servers()
+            .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server));
+        (!has_idle_policy && causes_needless_restart(self.old, self.new)).then_some(Danger::NeedlessRestart)
     }
 
     /// Returns each server container before and after the edits.
-    fn servers(&self) -> impl Iterator<Item = (&Container, &Container)> {
+    fn pair_old_and_new_servers(&self) -> impl Iterator<Item = (&Container, &Container)> {
         self.old.workload.servers().zip(self.new.workload.servers())
     }
 
@@ -315,46 +331,52 @@ impl EditedWorkload<'_> {
         self.new.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys())
     }
 
-    fn find_measure(&self) -> Option<Measure> {
+    fn find_required_memory_check(&self) -> Option<MemoryUsageCheck> {
         let may_evict = self.is_known_cache();
-        self.servers().find_map(|(old_server, new_server)| {
-            Some(Measure::new(Ceiling::find(old_server, new_server, may_evict)?, self.old, old_server))
+        self.pair_old_and_new_servers().find_map(|(old_server, new_server)| {
+            Some(MemoryUsageCheck::new(
+                MemoryCeiling::find_new_or_lowered(old_server, new_server, may_evict)?,
+                self.old,
+                old_server,
+            ))
         })
     }
 
-    fn is_unmeasured(&self, old: &Container, new: &Container, selection: &Selection) -> bool {
-        if selection.holds_as_in_0_6 {
+    fn needs_memory_check(&self, old: &Container, new: &Container, selection: &FixSelection) -> bool {
+        if selection.withholds_as_in_0_6 {
             let keeps_keys = self.new.purpose(self.policies).is_some_and(|purpose| purpose.keeps_keys());
             let may_evict =
                 self.is_known_cache() || (!keeps_keys && Scene::has_disposable_data(&self.new.workload, new));
-            return Ceiling::find(old, new, may_evict).is_some();
+            return MemoryCeiling::find_new_or_lowered(old, new, may_evict).is_some();
         }
-        match Ceiling::find(old, new, self.is_known_cache()) {
+        match MemoryCeiling::find_new_or_lowered(old, new, self.is_known_cache()) {
             // With `--memory`, the user has chosen the size.
-            Some(Ceiling::Both { .. }) => selection.memory.is_none(),
+            Some(MemoryCeiling::Both { .. }) => selection.memory.is_none(),
             ceiling => ceiling.is_some(),
         }
     }
 
     /// Returns true if a server still lacks the maxmemory that a selected rule requires.
-    fn waits_for_maxmemory(&self, selection: &Selection) -> bool {
+    fn still_lacks_required_maxmemory(&self, selection: &FixSelection) -> bool {
         if !self.new.workload.servers().any(lacks_maxmemory) {
             return false;
         }
         self.new.decide(self.policies).iter().any(|detailed| {
             let finding = &detailed.judged.finding;
             let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
-            directive == Some(MAXMEMORY) && selection.fails(detailed) && selection.has_rule(finding)
+            directive == Some(MAXMEMORY)
+                && selection.finding_fails_check(detailed)
+                && selection.includes_rule_of(finding)
         })
     }
 }
 
 /// Returns true if a suggestion asks the user to turn on the append-only file at run time, which a restart undoes.
-fn has_pending_step(workload: &ManifestWorkload, policies: &Policies, selection: &Selection) -> bool {
+fn has_pending_aof_precaution(workload: &ManifestWorkload, policies: &Policies, selection: &FixSelection) -> bool {
     let fixable_findings = workload.find_fixable(policies, FixTrust::Suggested);
     let mut first_suggestions = fixable_findings
         .iter()
-        .filter(|fixable| selection.wants_suggestion(fixable))
+        .filter(|fixable| selection.should_apply_suggestion_for(fixable))
         .filter_map(|fixable| fixable.suggestions().next());
     first_suggestions
         .any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))

@@ -9,7 +9,7 @@ use serde_json::Value;
 use similar::udiff::UnifiedHunkHeader;
 use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops};
 
-use super::file::{EditedFile, split_json_values};
+use super::file::{EditedFile, split_concatenated_json_values};
 use crate::kubernetes::{list_differing_fields, to_printable_line};
 use crate::redis::{HIDDEN, Redacted, line_only_refers_to_secret, restore_secret_references};
 use crate::report::Page;
@@ -20,26 +20,27 @@ const HUNK: Style = AnsiColor::Cyan.on_default();
 const ADDED: Style = AnsiColor::Green.on_default();
 const REMOVED: Style = AnsiColor::Red.on_default();
 
-const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
 /// Lines of context around a change.
 const CONTEXT: usize = 3;
 
 /// Writes the diff of one file. The real lines are compared, and the redacted ones are printed.
-pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<()> {
+pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<()> {
     let [old, new] = [&file.old_text, &file.new_text].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let hunks = group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT);
     let operations = hunks.iter().flatten();
     // A `configMapGenerator` may read any file, such as a redis.conf, so the edited file is not always YAML.
-    let is_yaml =
-        Path::new(&*file.name).extension().is_none_or(|extension| ENDINGS.iter().any(|known| extension == *known));
-    let redact = if is_yaml { redact } else { redact_file };
+    let is_yaml = Path::new(&*file.name)
+        .extension()
+        .is_none_or(|extension| YAML_EXTENSIONS.iter().any(|known| extension == *known));
+    let redact = if is_yaml { redact_shown_yaml_documents } else { redact_non_yaml_file };
     let old_ranges: Vec<_> = operations.clone().map(DiffOp::old_range).collect();
     let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
     let texts = [
         redact(&file.old_text, &old_ranges, hide_passwords),
         redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>(), hide_passwords),
-        redact(&file.old_text, &old_ranges, hide_outside_probes),
+        redact(&file.old_text, &old_ranges, hide_passwords_except_in_probes),
     ];
     let [old_shown, new_shown, with_probes] =
         texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
@@ -47,21 +48,21 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     // context, so that the diff still applies.
     let is_suspect = |index: usize| {
         let Some(line) = old.get(index).filter(|line| with_probes.get(index) == Some(*line)) else { return false };
-        old_shown.get(index) != Some(line) || redact_comment(line) != *line
+        old_shown.get(index) != Some(line) || redact_password_in_comment(line) != *line
     };
     // `git apply` drops the first folder of a path.
     let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
     let name = to_printable_line(&format!("{}{}", if needs_folder { "./" } else { "" }, file.name));
     let old_name = if file.old_bytes.is_empty() { "/dev/null" } else { name.as_str() };
     writeln!(page.out, "{FILE}--- {old_name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
-    for hunk in hunks.iter().flat_map(|hunk| cut_context(hunk, is_suspect)) {
+    for hunk in hunks.iter().flat_map(|hunk| split_hunk_around_omitted_lines(hunk, is_suspect)) {
         writeln!(page.out, "{HUNK}{}{HUNK:#}", UnifiedHunkHeader::new(&hunk))?;
         for change in hunk.iter().flat_map(|operation| operation.iter_changes(&old, &new)) {
             let line = match change.old_index() {
                 Some(index) => old_shown.get(index),
                 None => change.new_index().and_then(|index| new_shown.get(index)),
             };
-            write_line(page, change.tag(), line.copied().unwrap_or(HIDDEN))?;
+            write_diff_line(page, change.tag(), line.copied().unwrap_or(HIDDEN))?;
         }
     }
     Ok(())
@@ -69,7 +70,7 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
 
 /// Splits a hunk so that its context omits the old lines for which `should_omit_line` is true. The first line after a
 /// change always stays, because `git apply` needs it.
-fn cut_context(hunk: &[DiffOp], should_omit_line: impl Fn(usize) -> bool) -> Vec<Vec<DiffOp>> {
+fn split_hunk_around_omitted_lines(hunk: &[DiffOp], should_omit_line: impl Fn(usize) -> bool) -> Vec<Vec<DiffOp>> {
     let (mut hunks, mut current_hunk) = (Vec::new(), Vec::new());
     for (position, operation) in hunk.iter().enumerate() {
         let DiffOp::Equal { old_index, new_index, len } = *operation else {
@@ -93,13 +94,13 @@ fn cut_context(hunk: &[DiffOp], should_omit_line: impl Fn(usize) -> bool) -> Vec
     hunks
 }
 
-fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
+fn write_diff_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
     let (marker, style) = match tag {
         ChangeTag::Equal => (' ', Style::new()),
         ChangeTag::Delete => ('-', REMOVED),
         ChangeTag::Insert => ('+', ADDED),
     };
-    let text = redact_comment(line.strip_suffix('\n').unwrap_or(line));
+    let text = redact_password_in_comment(line.strip_suffix('\n').unwrap_or(line));
     // Output to a pipe keeps its tabs and carriage returns, because `patch` needs them.
     let text = if page.width.is_some() { to_printable_line(&text.trim_end().replace('\t', "    ")) } else { text };
     writeln!(page.out, "{style}{marker}{text}{style:#}")?;
@@ -107,7 +108,7 @@ fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()>
 }
 
 /// Redacts the YAML documents that overlap `shown_lines` (zero-based, ascending). Line numbers are preserved.
-fn redact(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
+fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
     let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
     for part in split_parts(text.as_bytes()) {
         let written = text.get(part.start..part.end).unwrap_or_default();
@@ -115,10 +116,10 @@ fn redact(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -
         if next.is_none_or(|lines| lines.start >= part.line + written.matches('\n').count()) {
             continue;
         }
-        for piece in split_json_values(text, part) {
+        for piece in split_concatenated_json_values(text, part) {
             let written = text.get(piece.start..piece.end).unwrap_or_default();
             redacted.push_str(text.get(copied..piece.start).unwrap_or_default());
-            redacted.push_str(&mask_document(written, HIDDEN, hide).unwrap_or_else(|| hide_lines(written)));
+            redacted.push_str(&mask_document(written, HIDDEN, hide).unwrap_or_else(|| redact_unparsable_text(written)));
             copied = piece.end;
         }
     }
@@ -126,16 +127,16 @@ fn redact(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -
 }
 
 /// Redacts a file that is not YAML, such as a redis.conf, as if it were a value in a ConfigMap.
-fn redact_file(text: &str, _: &[Range<usize>], _: fn(&Value) -> Value) -> String {
+fn redact_non_yaml_file(text: &str, _: &[Range<usize>], _: fn(&Value) -> Value) -> String {
     let shown = Redacted::object(&Value::from(text)).into_value();
     let shown = shown.as_str().filter(|shown| shown.lines().count() == text.lines().count());
-    shown.map_or_else(|| hide_lines(text), str::to_owned)
+    shown.map_or_else(|| redact_unparsable_text(text), str::to_owned)
 }
 
 /// Hides the lines of a text that can't be parsed, except for document separators and comments.
-fn hide_lines(text: &str) -> String {
+fn redact_unparsable_text(text: &str) -> String {
     if text.contains("{{") && !text.contains("kind: Secret") && !text.contains("PRIVATE KEY") {
-        return redact_template(text);
+        return redact_helm_template(text);
     }
     let is_harmless = |line: &str| matches!(line.trim(), "" | "---") || line.trim_start().starts_with('#');
     text.split('\n').map(|line| if is_harmless(line) { line } else { HIDDEN }).collect::<Vec<_>>().join("\n")
@@ -143,7 +144,7 @@ fn hide_lines(text: &str) -> String {
 
 /// Redacts a Helm template, which is not valid YAML. After a line that names a secret, the lines that may contain its
 /// value are hidden too.
-fn redact_template(text: &str) -> String {
+fn redact_helm_template(text: &str) -> String {
     let mut shown = Vec::new();
     // The indentation of the last line that names a secret, and whether the next value may be that secret.
     let (mut secret_indent, mut hides_next) = (usize::MAX, false);
@@ -154,10 +155,10 @@ fn redact_template(text: &str) -> String {
         if line_only_refers_to_secret(content) {
             shown.push(line.to_owned());
         } else {
-            shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
+            shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_passwords_in_text(line) });
         }
         if is_content && indent.len() <= secret_indent {
-            hides_next = redact_text(&format!("{line} value")).ends_with(HIDDEN);
+            hides_next = redact_passwords_in_text(&format!("{line} value")).ends_with(HIDDEN);
             secret_indent = if hides_next { indent.len() } else { usize::MAX };
         } else if is_content {
             hides_next = false;
@@ -166,7 +167,7 @@ fn redact_template(text: &str) -> String {
     shown.join("\n")
 }
 
-fn redact_text(text: &str) -> String {
+fn redact_passwords_in_text(text: &str) -> String {
     Redacted::object(&Value::from(text)).value().as_str().unwrap_or(HIDDEN).to_owned()
 }
 
@@ -179,7 +180,7 @@ fn hide_passwords(document: &Value) -> Value {
 
 /// Hides passwords, but keeps the commands of probes. The result is only used to locate those commands, and is never
 /// printed.
-fn hide_outside_probes(document: &Value) -> Value {
+fn hide_passwords_except_in_probes(document: &Value) -> Value {
     let mut shown = hide_passwords(document);
     for at in list_differing_fields(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
         if let Some((slot, written)) = shown.pointer_mut(at.as_str()).zip(at.find(document)) {
@@ -202,12 +203,12 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
                         hide_secret_data(member, is_secret);
                     }
                     "secretGenerator" => *member = Value::Null,
-                    "patch" => *member = hide_patch(member, is_secret),
+                    "patch" => *member = redact_kustomize_patch(member, is_secret),
                     "patchesJson6902" | "patchesStrategicMerge" => {
                         for entry in member.as_array_mut().into_iter().flatten() {
                             hide_secret_data(entry, is_secret);
                             if entry.as_str().is_some_and(|text| text.contains('\n')) {
-                                *entry = hide_patch(entry, is_secret);
+                                *entry = redact_kustomize_patch(entry, is_secret);
                             }
                         }
                     }
@@ -220,17 +221,17 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
     }
 }
 
-fn hide_patch(patch: &Value, targets_secret: bool) -> Value {
+fn redact_kustomize_patch(patch: &Value, targets_secret: bool) -> Value {
     match patch.as_str() {
         Some(text) if !targets_secret => {
-            mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(text)).into()
+            mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| redact_unparsable_text(text)).into()
         }
         _ => Value::Null,
     }
 }
 
 /// Hides a password that was commented out.
-fn redact_comment(line: &str) -> String {
+fn redact_password_in_comment(line: &str) -> String {
     let Some((code, comment)) = line.split_once('#') else { return line.to_owned() };
-    format!("{code}#{}", redact_text(comment))
+    format!("{code}#{}", redact_passwords_in_text(comment))
 }

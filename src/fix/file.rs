@@ -6,13 +6,13 @@ use std::sync::Arc;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::cause::Cause;
+use super::cause::FileRefusal;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Document;
 use crate::yaml::{self, Change, Diagnostic, EditError, Part, Position, Span, read_part, split_parts};
 
 /// An object as it was read (`old`), and the `document` that contains its fixed version.
-pub(super) struct Changed<'a> {
+pub(super) struct ChangedDocument<'a> {
     pub(super) old: &'a Value,
     pub(super) document: &'a Document,
     /// The new objects to insert after this document.
@@ -29,47 +29,48 @@ pub(crate) struct EditedFile {
 }
 
 /// Edits the YAML documents of a file that contain changed objects. All other bytes are copied unchanged.
-pub(super) fn edit_file(
+pub(super) fn write_changed_objects_into_file_text(
     file_name: &Arc<str>,
     bytes: Vec<u8>,
-    changed: &[Changed],
+    changed: &[ChangedDocument],
 ) -> Result<EditedFile, Box<Diagnostic>> {
-    let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| Cause::ChangedMeanwhile.refuse(file_name))?;
-    let mut pending: Pending = BTreeMap::new();
+    let (text, encoding) =
+        yaml::decode(bytes.clone()).map_err(|_| FileRefusal::ChangedMeanwhile.to_diagnostic(file_name))?;
+    let mut pending: PendingObjectsByLine = BTreeMap::new();
     for change in changed {
         let (line, path) = change.document.address();
-        pending.entry(line).or_default().entry(identify(&path, change.old)).or_default().push(change);
+        pending.entry(line).or_default().entry(make_object_key(&path, change.old)).or_default().push(change);
     }
     let (mut edited, mut copied) = (String::with_capacity(text.len() + 256), 0);
     for part in split_parts(text.as_bytes()) {
         let Some(objects) = pending.get_mut(&part.line) else { continue };
-        for piece in split_json_values(&text, part) {
+        for piece in split_concatenated_json_values(&text, part) {
             edited.push_str(text.get(copied..piece.start).unwrap_or_default());
-            edited.push_str(&edit_part(file_name, &text, piece, objects)?);
+            edited.push_str(&edit_document_text(file_name, &text, piece, objects)?);
             copied = piece.end;
         }
     }
     edited.push_str(text.get(copied..).unwrap_or_default());
     if pending.values().flat_map(BTreeMap::values).any(|remaining| !remaining.is_empty()) {
-        return Err(Cause::ChangedMeanwhile.refuse(file_name).into());
+        return Err(FileRefusal::ChangedMeanwhile.to_diagnostic(file_name).into());
     }
     let new_bytes = yaml::encode(&edited, encoding);
-    let new_bytes = new_bytes.ok_or_else(|| Cause::Encoding.refuse(file_name))?;
+    let new_bytes = new_bytes.ok_or_else(|| FileRefusal::Encoding.to_diagnostic(file_name))?;
     Ok(EditedFile { name: Arc::clone(file_name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
 }
 
 /// The changed objects by the first line of their document.
-type Pending<'a> = BTreeMap<usize, Objects<'a>>;
+type PendingObjectsByLine<'a> = BTreeMap<usize, ObjectsByIdentity<'a>>;
 /// The changed objects of one document by their path, kind and name.
-type Objects<'a> = BTreeMap<(yaml::Path, String, String), Vec<&'a Changed<'a>>>;
+type ObjectsByIdentity<'a> = BTreeMap<(yaml::Path, String, String), Vec<&'a ChangedDocument<'a>>>;
 
-fn identify(path: &yaml::Path, object: &Value) -> (yaml::Path, String, String) {
+fn make_object_key(path: &yaml::Path, object: &Value) -> (yaml::Path, String, String) {
     let ObjectRef { kind, name, .. } = ObjectRef::of(object);
     (path.clone(), kind, name)
 }
 
 /// Splits a document into its JSON values if it has several in a row, as in the output of `jq -c`.
-pub(super) fn split_json_values(text: &str, part: Part) -> Vec<Part> {
+pub(super) fn split_concatenated_json_values(text: &str, part: Part) -> Vec<Part> {
     let written = text.get(part.start..part.end).unwrap_or_default();
     if !written.trim_start().starts_with(['{', '[']) {
         return vec![part];
@@ -90,24 +91,31 @@ pub(super) fn split_json_values(text: &str, part: Part) -> Vec<Part> {
 }
 
 /// Returns the text of one document with the matching changes from `objects` applied, and removes those from `objects`.
-fn edit_part(file_name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> Result<String, Box<Diagnostic>> {
+fn edit_document_text(
+    file_name: &Arc<str>,
+    text: &str,
+    part: Part,
+    objects: &mut ObjectsByIdentity,
+) -> Result<String, Box<Diagnostic>> {
     let written = text.get(part.start..part.end).unwrap_or_default();
     let mut items = read_part(file_name, text.as_bytes(), part).items;
     let mut old_values = Vec::new();
     let mut added = Vec::new();
     for (index, item) in items.iter_mut().enumerate() {
-        let Some(candidates) = objects.get_mut(&identify(&item.path, &item.value)) else { continue };
-        let Some(position) = candidates.iter().position(|change| as_written(change.old, &item.value) == item.value)
+        let Some(candidates) = objects.get_mut(&make_object_key(&item.path, &item.value)) else { continue };
+        let Some(position) = candidates
+            .iter()
+            .position(|change| restore_written_api_version_and_namespace(change.old, &item.value) == item.value)
         else {
             continue;
         };
         let changed = candidates.remove(position);
         for object in &changed.added {
-            let mut new_object = as_written(object, &item.value);
+            let mut new_object = restore_written_api_version_and_namespace(object, &item.value);
             new_object["apiVersion"] = object["apiVersion"].clone();
             added.push(new_object);
         }
-        let new = as_written(changed.document.value(), &item.value);
+        let new = restore_written_api_version_and_namespace(changed.document.value(), &item.value);
         old_values.push((index, std::mem::replace(&mut item.value, new)));
     }
     let mut changes = Vec::with_capacity(old_values.len());
@@ -117,16 +125,17 @@ fn edit_part(file_name: &Arc<str>, text: &str, part: Part, objects: &mut Objects
     if changes.is_empty() {
         return Ok(written.to_owned());
     }
-    let edited = yaml::edit_document(written, &changes).map_err(|error| explain(file_name, text, part, error))?;
+    let edited = yaml::edit_document(written, &changes)
+        .map_err(|error| make_edit_error_diagnostic(file_name, text, part, error))?;
     let parts = split_parts(edited.as_bytes()).into_iter();
     let read: Vec<_> = parts.flat_map(|part| read_part(file_name, edited.as_bytes(), part).items).collect();
     if read != items {
-        return Err(explain(file_name, text, part, EditError::Layout).into());
+        return Err(make_edit_error_diagnostic(file_name, text, part, EditError::Layout).into());
     }
-    Ok(append_documents(edited, &added))
+    Ok(append_yaml_documents(edited, &added))
 }
 
-fn append_documents(mut text: String, objects: &[Value]) -> String {
+fn append_yaml_documents(mut text: String, objects: &[Value]) -> String {
     let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
     for object in objects {
         let gap = if text.ends_with('\n') { "" } else { "\n" };
@@ -136,7 +145,7 @@ fn append_documents(mut text: String, objects: &[Value]) -> String {
 }
 
 /// Undoes the normalisation that reading applied to an object: a default namespace and a newer `apiVersion`.
-fn as_written(object: &Value, written: &Value) -> Value {
+fn restore_written_api_version_and_namespace(object: &Value, written: &Value) -> Value {
     let mut object = object.clone();
     if let Some((version, old)) = object.get_mut("apiVersion").zip(written.get("apiVersion")) {
         version.clone_from(old);
@@ -150,13 +159,13 @@ fn as_written(object: &Value, written: &Value) -> Value {
     object
 }
 
-fn explain(file_name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
+fn make_edit_error_diagnostic(file_name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
     let has_merge = text.get(part.start..part.end).is_some_and(|written| written.contains("<<:"));
     let (byte, cause) = match error {
-        EditError::Shared { byte, .. } => (byte, Cause::Edit(error)),
-        EditError::Layout if has_merge => (0, Cause::MergeKey),
-        EditError::Layout => (0, Cause::Edit(error)),
+        EditError::Shared { byte, .. } => (byte, FileRefusal::Edit(error)),
+        EditError::Layout if has_merge => (0, FileRefusal::MergeKey),
+        EditError::Layout => (0, FileRefusal::Edit(error)),
     };
     let position = Position::START.after(text.get(..part.start + byte).unwrap_or_default());
-    cause.refuse(file_name).with_location(file_name, Span::at(position))
+    cause.to_diagnostic(file_name).with_location(file_name, Span::at(position))
 }

@@ -12,7 +12,7 @@ pub(super) struct FindingId {
 }
 
 impl FindingId {
-    pub(super) fn of(finding: &Finding) -> Self {
+    pub(super) fn from_finding(finding: &Finding) -> Self {
         Self { workload: finding.workload.clone(), rule: finding.rule.to_string(), subject: finding.subject.clone() }
     }
 }

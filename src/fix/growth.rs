@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::round::Due;
+use super::round::PendingFileFix;
 use crate::kubernetes::{Pointer, Quantity, list_differing_fields, scalar_to_string};
 use crate::manifests::ManifestWorkload;
 use crate::rules::Edit;
@@ -17,11 +17,11 @@ const LARGE_FACTOR: u64 = 3;
 const LARGE_BYTES: u64 = 256 << 20;
 /// The smallest memory request that may become a limit. A smaller request is usually only a hint for the scheduler, and
 /// is no evidence of the data's size.
-const SMALLEST_CEILING: u64 = 256 << 20;
+const SMALLEST_SAFE_FIRST_LIMIT: u64 = 256 << 20;
 
 /// A change of a container's memory that is too risky to make without the user's consent. Amounts are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LargeStep {
+pub(super) enum LargeMemoryChange {
     /// The request would rise to the limit.
     ToLimit { request: u64, limit: u64 },
     /// The request would rise to a newly added limit, which is sized for the server's existing maxmemory.
@@ -30,26 +30,26 @@ pub(super) enum LargeStep {
     Ceiling { request: u64 },
 }
 
-impl LargeStep {
+impl LargeMemoryChange {
     /// Returns the large memory change that a fix makes; `None` if there is none, or if the size from `--memory` covers
     /// it.
-    pub(super) fn find(selected: &Due, memory_option_bytes: Option<u64>) -> Option<Self> {
+    pub(super) fn detect_in_fix(selected: &PendingFileFix, memory_option_bytes: Option<u64>) -> Option<Self> {
         let (workload, old) = (selected.workload, selected.workload.resource());
-        let new = apply_memory(selected)?;
-        for place in list_differing_fields(old, &new).iter().filter(|place| is_memory(place)) {
+        let new = apply_fix_if_it_sets_memory(selected)?;
+        for place in list_differing_fields(old, &new).iter().filter(|place| is_memory_request_or_limit(place)) {
             let resources = place.parent()?.parent()?;
             let container = workload.workload.containers.iter().find(|container| resources.is_within(&container.at));
             // In an operator's custom resource, `resources` is not inside a container, so use the first server.
             let container = container.or_else(|| workload.workload.servers().next());
             let defaults = container.map(|container| &container.memory);
             let request =
-                read_bytes(old, &resources, "requests").or(defaults.and_then(|memory| memory.default_request));
+                read_memory_bytes(old, &resources, "requests").or(defaults.and_then(|memory| memory.default_request));
             let Some(request) = request else { continue };
-            let limit = read_bytes(&new, &resources, "requests").unwrap_or(request);
+            let limit = read_memory_bytes(&new, &resources, "requests").unwrap_or(request);
             let is_large =
                 limit >= request.saturating_mul(LARGE_FACTOR) && limit.saturating_sub(request) >= LARGE_BYTES;
-            let first_limit = read_bytes(&new, &resources, "limits");
-            if first_limit == read_bytes(old, &resources, "limits") {
+            let first_limit = read_memory_bytes(&new, &resources, "limits");
+            if first_limit == read_memory_bytes(old, &resources, "limits") {
                 if is_large && memory_option_bytes.is_none_or(|bytes| bytes < limit) {
                     return Some(Self::ToLimit { request, limit });
                 }
@@ -57,7 +57,10 @@ impl LargeStep {
                 if is_large {
                     return Some(Self::ToFirstLimit { request, limit });
                 }
-                if first_limit == Some(request) && request < SMALLEST_CEILING && !container.is_some_and(has_maxmemory) {
+                if first_limit == Some(request)
+                    && request < SMALLEST_SAFE_FIRST_LIMIT
+                    && !container.is_some_and(has_maxmemory)
+                {
                     return Some(Self::Ceiling { request });
                 }
             }
@@ -66,7 +69,7 @@ impl LargeStep {
     }
 }
 
-impl fmt::Display for LargeStep {
+impl fmt::Display for LargeMemoryChange {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::ToLimit { request, limit } | Self::ToFirstLimit { request, limit } => {
@@ -93,7 +96,7 @@ impl fmt::Display for LargeStep {
 }
 
 /// Sums the memory requests of all Redis containers over their replicas, in bytes.
-pub(super) fn sum_requests(workloads: &[ManifestWorkload]) -> u64 {
+pub(super) fn sum_memory_request_bytes(workloads: &[ManifestWorkload]) -> u64 {
     let mut sum: u64 = 0;
     for ManifestWorkload { workload, .. } in workloads {
         let replicas = workload.replicas.value().copied().unwrap_or(1);
@@ -107,20 +110,20 @@ pub(super) fn sum_requests(workloads: &[ManifestWorkload]) -> u64 {
 }
 
 /// Returns true if `at` points to a memory request or limit.
-pub(super) fn is_memory(at: &Pointer) -> bool {
+pub(super) fn is_memory_request_or_limit(at: &Pointer) -> bool {
     at.as_str().ends_with("/requests/memory") || at.as_str().ends_with("/limits/memory")
 }
 
 /// Returns the workload's object with the fix applied; `None` if the fix sets no memory.
-fn apply_memory(selected: &Due) -> Option<Value> {
+fn apply_fix_if_it_sets_memory(selected: &PendingFileFix) -> Option<Value> {
     if !selected.chosen.fields.is_empty() {
         return selected.chosen.apply_to_operator_resource(selected.workload.resource());
     }
-    selected.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at)))?;
-    selected.patch(selected.workload.resource())
+    selected.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory_request_or_limit(at)))?;
+    selected.apply_to_copy(selected.workload.resource())
 }
 
-fn read_bytes(object: &Value, resources: &Pointer, requests_or_limits: &str) -> Option<u64> {
+fn read_memory_bytes(object: &Value, resources: &Pointer, requests_or_limits: &str) -> Option<u64> {
     Quantity::parse(&scalar_to_string(resources.key(requests_or_limits).key("memory").find(object)?)).ok()?.bytes()
 }
 

@@ -5,19 +5,19 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::helm::fix_releases;
-use super::run::Outcome;
-use super::selection::Selection;
+use super::run::FixRunOutcome;
+use super::selection::FixSelection;
 use crate::manifests::{Overlay, Project};
 use crate::policy::Policies;
 
 /// Runs [`fix_releases`] on all releases, including those in `helmCharts`, and rebuilds the overlays with the edited
 /// values.
-pub(super) fn fix_all_releases(
+pub(super) fn fix_releases_including_overlay_charts(
     project: &mut Project,
     editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
-    selection: &Selection,
-) -> Outcome {
+    selection: &FixSelection,
+) -> FixRunOutcome {
     let mut editable_files = editable_files.clone();
     editable_files.retain(|file| !project.overlays.find_unnamed_reader(file).is_some_and(Overlay::uses_charts));
     let count = project.renderings.len();
@@ -30,7 +30,11 @@ pub(super) fn fix_all_releases(
 }
 
 /// Removes from `releases` each edited kustomization that the overlay fixes have edited again.
-pub(super) fn drop_superseded(releases: &mut Outcome, overlays: &Outcome, project: &Project) {
+pub(super) fn drop_edits_superseded_by_overlay_fixes(
+    releases: &mut FixRunOutcome,
+    overlays: &FixRunOutcome,
+    project: &Project,
+) {
     let mut superseded: BTreeSet<PathBuf> =
         overlays.files.iter().flat_map(|file| fs::canonicalize(&*file.name)).collect();
     superseded.retain(|file| project.overlays.drafts.contains_key(file));

@@ -3,26 +3,33 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::danger::{Danger, EditVerdict, EditedWorkload, add_joint_restarts, judge_sets};
+use super::danger::{
+    Danger, EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
+};
 use super::finding_id::FindingId;
-use super::plan::{Key, ObjectChange, PlannedFixes};
-use super::selection::Selection;
-use crate::change::{RandomPlaces, restarts};
+use super::plan::{ObjectChangeByFix, PlannedFindingKey, PlannedFixes};
+use super::selection::FixSelection;
+use crate::change::{RandomFieldDetector, object_change_restarts_pods};
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
 
 impl PlannedFixes {
     /// Reverts all earlier fixes, and applies the selected fixes. For deployed servers, it withholds the dangerous
     /// changes and plans again until the whole result is harmless.
-    pub(super) fn run(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
+    pub(super) fn apply_harmless_fixes(
+        &mut self,
+        set: &mut ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) {
         loop {
-            self.settle(set, policies, selection);
-            let count = self.held.len();
-            if selection.protects() && !self.changes.is_empty() {
-                let culprits = self.find_culprits(set, policies, selection);
-                self.held.extend(culprits);
+            self.apply_fixes_until_stable(set, policies, selection);
+            let count = self.withheld_as_harmful.len();
+            if selection.protects_running_servers() && !self.changes.is_empty() {
+                let culprits = self.find_dangerous_changes(set, policies, selection);
+                self.withheld_as_harmful.extend(culprits);
             }
-            if self.held.len() == count {
+            if self.withheld_as_harmful.len() == count {
                 return;
             }
         }
@@ -30,19 +37,19 @@ impl PlannedFixes {
 
     /// Records in each applied fix the effect of deploying all fixes of its workload. `set` must already contain the
     /// fixes.
-    pub(super) fn add_effects(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection) {
-        if self.applied.is_empty() || !selection.predicts() {
+    pub(super) fn record_rollout_effects(&mut self, set: &ManifestSet, policies: &Policies, selection: &FixSelection) {
+        if self.applied.is_empty() || !selection.should_predict_effects() {
             return;
         }
-        let sets = [&self.copy_original(set), set];
-        for verdict in judge_sets(sets, &RandomPlaces::default(), policies, |_| Vec::new()) {
+        let sets = [&self.copy_manifests_without_fixes(set), set];
+        for verdict in judge_changed_workloads(sets, &RandomFieldDetector::default(), policies, |_| Vec::new()) {
             for applied in self.applied.values_mut().filter(|applied| applied.owner == verdict.owner) {
                 applied.effect = applied.effect.take().max(Some(verdict.effect.clone()));
             }
         }
     }
 
-    fn copy_original(&self, set: &ManifestSet) -> ManifestSet {
+    fn copy_manifests_without_fixes(&self, set: &ManifestSet) -> ManifestSet {
         let mut original = set.copy();
         for (document, object) in &self.originals {
             original.replace(*document, Arc::clone(object));
@@ -50,23 +57,31 @@ impl PlannedFixes {
         original
     }
 
-    fn find_culprits(&self, set: &ManifestSet, policies: &Policies, selection: &Selection) -> BTreeMap<Key, Danger> {
-        let original = self.copy_original(set);
-        let random = RandomPlaces::default();
-        let mut verdicts = judge_sets([&original, set], &random, policies, |edited| edited.list_dangers(selection));
+    fn find_dangerous_changes(
+        &self,
+        set: &ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) -> BTreeMap<PlannedFindingKey, Danger> {
+        let original = self.copy_manifests_without_fixes(set);
+        let random = RandomFieldDetector::default();
+        let mut verdicts =
+            judge_changed_workloads([&original, set], &random, policies, |edited| edited.list_dangers(selection));
         // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
         // reported.
         let creating = self.applied.values().filter(|applied| applied.creates_objects());
         let resolved: Vec<Danger> =
-            creating.map(|applied| Danger::NewFinding(FindingId::of(&applied.fixable.finding))).collect();
+            creating.map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding))).collect();
         let mut restarting = BTreeMap::new();
         let workloads = set.workloads_under(Some(policies));
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !resolved.contains(danger));
         }
-        add_joint_restarts(&mut verdicts, selection);
+        flag_sentinels_restarting_with_servers(&mut verdicts, selection);
         for verdict in &mut verdicts {
-            let Some(danger) = verdict.dangers.iter().find(|danger| danger.is_of_restart()).cloned() else { continue };
+            let Some(danger) = verdict.dangers.iter().find(|danger| danger.is_caused_by_restart()).cloned() else {
+                continue;
+            };
             // Withhold harmful changes first, since that may make the restart safe. Without any, withhold each change
             // that triggers the restart.
             verdict.dangers.retain(|danger| matches!(danger, Danger::Harm { .. }));
@@ -75,9 +90,12 @@ impl PlannedFixes {
             }
             let is_judged =
                 |workload: &&ManifestWorkload| set.find_id(workload, workload.name()) == Some(verdict.owner);
-            for change in self.list_reaching(verdict) {
+            for change in self.list_changes_affecting_workload(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };
-                if workloads.iter().filter(is_judged).any(|workload| restarts(workload, name, &change.old, &change.new))
+                if workloads
+                    .iter()
+                    .filter(is_judged)
+                    .any(|workload| object_change_restarts_pods(workload, name, &change.old, &change.new))
                 {
                     restarting.insert(change.key.clone(), danger.clone());
                 }
@@ -89,26 +107,27 @@ impl PlannedFixes {
             verdicts.iter().filter(has_new_finding).map(|verdict| verdict.owner).collect();
         let list_same_kind = |edited: &EditedWorkload| {
             if with_new_findings.contains(&edited.owner) {
-                edited.list_new_findings(selection)
+                edited.list_new_failing_findings(selection)
             } else {
-                edited.list_harms(selection)
+                edited.list_dangers_unrelated_to_restart(selection)
             }
         };
-        let judge = |state: &ManifestSet| judge_sets([&original, state], &random, policies, list_same_kind);
-        restarting.extend(self.undo_until_harmless(set, verdicts, judge));
+        let judge =
+            |state: &ManifestSet| judge_changed_workloads([&original, state], &random, policies, list_same_kind);
+        restarting.extend(self.attribute_dangers_by_undoing_changes(set, verdicts, judge));
         restarting
     }
 
     /// Undoes each workload's changes in reverse order, and attributes each danger to the change whose undoing removes
     /// it.
-    fn undo_until_harmless(
+    fn attribute_dangers_by_undoing_changes(
         &self,
         set: &ManifestSet,
         verdicts: Vec<EditVerdict>,
         judge: impl Fn(&ManifestSet) -> Vec<EditVerdict>,
-    ) -> BTreeMap<Key, Danger> {
+    ) -> BTreeMap<PlannedFindingKey, Danger> {
         let mut unresolved: Vec<_> =
-            verdicts.into_iter().map(|verdict| (self.list_reaching(&verdict), verdict)).collect();
+            verdicts.into_iter().map(|verdict| (self.list_changes_affecting_workload(&verdict), verdict)).collect();
         let (mut culprits, mut state) = (BTreeMap::new(), set.copy());
         while !unresolved.is_empty() {
             for change in unresolved.iter().filter_map(|(changes, _)| changes.last()) {
@@ -133,7 +152,7 @@ impl PlannedFixes {
     }
 
     /// Lists the changes to a workload and to the objects that affect it, in the order in which they were made.
-    fn list_reaching(&self, verdict: &EditVerdict) -> Vec<&ObjectChange> {
+    fn list_changes_affecting_workload(&self, verdict: &EditVerdict) -> Vec<&ObjectChangeByFix> {
         self.changes.iter().filter(|change| verdict.documents.contains(&change.document)).collect()
     }
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use anstyle::Style;
 use serde_json::Value;
 
-use super::apply::list_new_objects;
+use super::apply::list_objects_created_by_edits;
 use super::danger::Danger;
-use super::selection::Selection;
+use super::selection::FixSelection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::patch::stages::stage_of_finding;
@@ -22,20 +22,20 @@ const BOLD: Style = Style::new().bold();
 
 #[derive(PartialEq)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(crate) struct Left {
+pub(crate) struct UnfixedFinding {
     pub(super) workload: ObjectRef,
     file: Arc<str>,
     pub(super) rule: String,
     advice: String,
-    reason: Reason,
+    reason: UnfixedReason,
     /// The harm for which the change is withheld, with the manual step that prevents the harm.
     danger: Option<String>,
     /// True if `fix --new` writes the change once the user has taken the printed manual step.
-    pub(super) has_step: bool,
+    pub(super) has_manual_step: bool,
     /// True if the change is only postponed until another change is made.
     pub(super) is_postponed: bool,
     /// True if the change restarts Sentinels, and must wait until their servers are deployed.
-    pub(super) follows_servers: bool,
+    pub(super) waits_for_server_rollout: bool,
     pub(super) lacks_limit: bool,
     /// True if the chosen suggestion changes a chart's values.
     pub(super) is_in_values: bool,
@@ -45,13 +45,13 @@ pub(crate) struct Left {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Reason {
+enum UnfixedReason {
     Precaution,
     NotWritten,
     Decision,
 }
 
-impl Reason {
+impl UnfixedReason {
     const ALL: [Self; 3] = [Self::Precaution, Self::NotWritten, Self::Decision];
 
     fn heading(self) -> &'static str {
@@ -63,14 +63,14 @@ impl Reason {
     }
 }
 
-impl Left {
-    pub(super) fn new(fixable: &FixableFinding, file: &str, selection: &Selection) -> Self {
+impl UnfixedFinding {
+    pub(super) fn new(fixable: &FixableFinding, file: &str, selection: &FixSelection) -> Self {
         let finding = &fixable.finding;
         let chosen = selection.choose_suggestion(fixable);
         let reason = match fixable.suggestions().next() {
-            _ if chosen.is_some() => Reason::NotWritten,
-            Some(first) if first.trust == FixTrust::Suggested => Reason::Precaution,
-            _ => Reason::Decision,
+            _ if chosen.is_some() => UnfixedReason::NotWritten,
+            Some(first) if first.trust == FixTrust::Suggested => UnfixedReason::Precaution,
+            _ => UnfixedReason::Decision,
         };
         Self {
             workload: finding.workload.clone(),
@@ -80,18 +80,23 @@ impl Left {
             reason,
             lines: fixable.lines.clone(),
             danger: None,
-            has_step: reason == Reason::Precaution,
+            has_manual_step: reason == UnfixedReason::Precaution,
             is_postponed: false,
-            follows_servers: false,
+            waits_for_server_rollout: false,
             is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
             lacks_limit: stage_of_finding(finding) == Some(Stage::Limit),
-            objects: chosen.iter().flat_map(|chosen| list_new_objects(&chosen.edits)).cloned().collect(),
+            objects: chosen.iter().flat_map(|chosen| list_objects_created_by_edits(&chosen.edits)).cloned().collect(),
         }
     }
 
-    pub(super) fn held(fixable: &FixableFinding, file: &str, danger: &Danger, selection: &Selection) -> Self {
+    pub(super) fn withheld_for_danger(
+        fixable: &FixableFinding,
+        file: &str,
+        danger: &Danger,
+        selection: &FixSelection,
+    ) -> Self {
         let (danger_message, has_step) = match danger {
-            Danger::Harm { message, is_refused: true, .. } if !selection.wants_suggestion(fixable) => {
+            Danger::Harm { message, is_refused: true, .. } if !selection.should_apply_suggestion_for(fixable) => {
                 (format!("{message}; leave it, since the finding does not fail `check`"), false)
             }
             Danger::NewFinding(_)
@@ -101,24 +106,29 @@ impl Left {
             }
             // The eviction policy gets no follow-up command of its own. It is added to the command that writes the
             // maxmemory.
-            Danger::IdlePolicy => (danger.to_string(), false),
-            _ => (danger.to_string(), danger.has_step()),
+            Danger::EvictionPolicyWithoutMaxmemory => (danger.to_string(), false),
+            _ => (danger.to_string(), danger.can_be_written_after_manual_step()),
         };
-        let follows_servers = matches!(danger, Danger::WithServers(_));
+        let follows_servers = matches!(danger, Danger::RestartsWithServers(_));
         let unfixed = Self {
-            has_step,
-            follows_servers,
-            is_postponed: danger.is_postponement(),
+            has_manual_step: has_step,
+            waits_for_server_rollout: follows_servers,
+            is_postponed: danger.only_waits_for_another_change(),
             ..Self::new(fixable, file, selection)
         };
-        Self { reason: Reason::Precaution, danger: Some(danger_message), objects: Vec::new(), ..unfixed }
+        Self { reason: UnfixedReason::Precaution, danger: Some(danger_message), objects: Vec::new(), ..unfixed }
     }
 
     /// Withholds the fix of a Service that no workload names, because the fix changes the immutable `clusterIP`.
-    pub(super) fn for_service(fixable: &FixableFinding, file: &str) -> Self {
+    pub(super) fn withheld_for_cluster_ip_change(fixable: &FixableFinding, file: &str) -> Self {
         let danger =
             Some("the API server refuses to change a Service's clusterIP; first delete the Service".to_owned());
-        Self { reason: Reason::Precaution, danger, has_step: true, ..Self::new(fixable, file, &Selection::default()) }
+        Self {
+            reason: UnfixedReason::Precaution,
+            danger,
+            has_manual_step: true,
+            ..Self::new(fixable, file, &FixSelection::default())
+        }
     }
 
     pub(super) fn is_same_finding(&self, other: &Self) -> bool {
@@ -127,35 +137,37 @@ impl Left {
 }
 
 /// Prints each danger and each piece of advice once, with the workloads that share it.
-pub(super) fn write_left_once(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()> {
-    let all_files = index_files(unfixed);
-    for reason in Reason::ALL {
-        let mut groups: BTreeMap<&String, Vec<&Left>> = BTreeMap::new();
+pub(super) fn write_unfixed_grouped_by_advice(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
+    let all_files = index_files_by_workload(unfixed);
+    for reason in UnfixedReason::ALL {
+        let mut groups: BTreeMap<&String, Vec<&UnfixedFinding>> = BTreeMap::new();
         for finding in unfixed.iter().filter(|finding| finding.reason == reason) {
             groups.entry(finding.danger.as_ref().unwrap_or(&finding.advice)).or_default().push(finding);
         }
         if !groups.is_empty() {
             writeln!(page.out)?;
-            page.wrapped(reason.heading(), 0)?;
+            page.write_wrapped(reason.heading(), 0)?;
         }
         for (text, group) in groups {
             let rules: BTreeSet<&str> = group.iter().map(|finding| finding.rule.as_str()).collect();
-            page.wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
-            let group_files = index_files(group.iter().copied());
+            page.write_wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
+            let group_files = index_files_by_workload(group.iter().copied());
             let mut names = BTreeSet::new();
-            for Left { workload, file, .. } in group {
+            for UnfixedFinding { workload, file, .. } in group {
                 // Workloads with the same name need their file only if the text does not apply to all of them.
                 let is_for_all = group_files.get(workload) == all_files.get(workload);
                 names.insert(if is_for_all { workload.to_string() } else { format!("{workload} in {file}") });
             }
-            page.wrapped(&Vec::from_iter(names).join(", "), 4)?;
+            page.write_wrapped(&Vec::from_iter(names).join(", "), 4)?;
         }
     }
     Ok(())
 }
 
 /// Returns the files of these findings, by workload.
-fn index_files<'a>(findings: impl IntoIterator<Item = &'a Left>) -> BTreeMap<&'a ObjectRef, BTreeSet<&'a str>> {
+fn index_files_by_workload<'a>(
+    findings: impl IntoIterator<Item = &'a UnfixedFinding>,
+) -> BTreeMap<&'a ObjectRef, BTreeSet<&'a str>> {
     let mut files: BTreeMap<&ObjectRef, BTreeSet<&str>> = BTreeMap::new();
     for finding in findings {
         files.entry(&finding.workload).or_default().insert(&finding.file);
@@ -163,16 +175,16 @@ fn index_files<'a>(findings: impl IntoIterator<Item = &'a Left>) -> BTreeMap<&'a
     files
 }
 
-pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()> {
-    for reason in Reason::ALL {
-        let mut findings: Vec<&Left> = unfixed.iter().filter(|finding| finding.reason == reason).collect();
+pub(super) fn write_unfixed_by_workload(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
+    for reason in UnfixedReason::ALL {
+        let mut findings: Vec<&UnfixedFinding> = unfixed.iter().filter(|finding| finding.reason == reason).collect();
         findings.dedup();
         if !findings.is_empty() {
             writeln!(page.out)?;
-            page.wrapped(reason.heading(), 0)?;
+            page.write_wrapped(reason.heading(), 0)?;
         }
         let mut previous = None;
-        for Left { workload, file, rule, advice, danger, objects, lines, .. } in findings {
+        for UnfixedFinding { workload, file, rule, advice, danger, objects, lines, .. } in findings {
             if previous.replace((workload, file)) != Some((workload, file)) {
                 writeln!(
                     page.out,
@@ -181,10 +193,10 @@ pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()
                     to_printable_line(file)
                 )?;
             }
-            page.wrapped(rule, 2)?;
-            page.wrapped(advice, 4)?;
+            page.write_wrapped(rule, 2)?;
+            page.write_wrapped(advice, 4)?;
             if let Some(danger) = danger {
-                page.wrapped(&format!("held: {danger}"), 4)?;
+                page.write_wrapped(&format!("held: {danger}"), 4)?;
             }
             for object in objects {
                 print_block(object, 2)

@@ -14,7 +14,7 @@ const DEFAULT_PORT: u16 = 6379;
 
 /// An upper bound that an edit puts on the data size of a server. Amounts are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Ceiling {
+pub(super) enum MemoryCeiling {
     /// A newly added memory limit, for a server without maxmemory.
     Limit(u64),
     /// A new or lower maxmemory, without a newly added memory limit.
@@ -27,29 +27,29 @@ pub(super) enum Ceiling {
 
 /// A new bound on a server's data, with the command that measures the memory use of the running server.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Measure {
-    ceiling: Ceiling,
+pub(super) struct MemoryUsageCheck {
+    ceiling: MemoryCeiling,
     /// The `kubectl exec` command; `None` if it would depend on a guess, such as how to log in over TLS.
     command: Option<String>,
     is_cluster: bool,
 }
 
-pub(super) fn read_maxmemory(server: &Container) -> Option<u64> {
+pub(super) fn read_nonzero_maxmemory_bytes(server: &Container) -> Option<u64> {
     Some(server.config.as_ref()?.maxmemory.value()?.value).filter(|bytes| *bytes > 0)
 }
 
-impl Ceiling {
+impl MemoryCeiling {
     /// Returns the bound that an edit puts on a server's data. If `may_evict`, a lower maxmemory does not count,
     /// because the server can evict keys to fit.
-    pub(super) fn find(old: &Container, new: &Container, may_evict: bool) -> Option<Self> {
+    pub(super) fn find_new_or_lowered(old: &Container, new: &Container, may_evict: bool) -> Option<Self> {
         let limit = new.memory.limit_bytes();
         let first_limit = if old.memory.limit_bytes().is_none() { limit } else { None };
         let policy = new.config.as_ref().and_then(|config| config.maxmemory_policy.value());
         let stops_evicting =
             find_evicting_maxmemory_policy(old).is_some() && policy.is_some_and(|policy| policy.value == "noeviction");
         // Without a maxmemory, even a cache is killed at its limit.
-        let Some(bytes) = read_maxmemory(new) else { return first_limit.map(Self::Limit) };
-        let is_lower = read_maxmemory(old).is_none_or(|before| before > bytes);
+        let Some(bytes) = read_nonzero_maxmemory_bytes(new) else { return first_limit.map(Self::Limit) };
+        let is_lower = read_nonzero_maxmemory_bytes(old).is_none_or(|before| before > bytes);
         if !is_lower {
             return stops_evicting.then_some(Self::EndOfEviction(bytes));
         }
@@ -62,7 +62,7 @@ impl Ceiling {
         })
     }
 
-    fn name(self) -> String {
+    fn format_for_message(self) -> String {
         match self {
             Self::Limit(bytes) => format!("the new limit {}", Quantity::of_bytes(bytes)),
             Self::Maxmemory { bytes, .. } | Self::Both { maxmemory: bytes, .. } => {
@@ -72,12 +72,14 @@ impl Ceiling {
         }
     }
 
-    fn advise_on_larger_data(self) -> String {
+    fn format_advice_if_data_is_larger(self) -> String {
         match self {
             Self::Limit(_) => "pass a larger size to --memory".to_owned(),
-            Self::Both { maxmemory, limit } => format!("pass --memory with {}", word_factor(maxmemory, limit)),
+            Self::Both { maxmemory, limit } => {
+                format!("pass --memory with {}", format_limit_to_usage_ratio(maxmemory, limit))
+            }
             Self::Maxmemory { bytes, limit: Some(limit) } => {
-                format!("first raise the memory limit and request to {}", word_factor(bytes, limit))
+                format!("first raise the memory limit and request to {}", format_limit_to_usage_ratio(bytes, limit))
             }
             Self::Maxmemory { limit: None, .. } | Self::EndOfEviction(_) => {
                 "first raise maxmemory, and the memory limit and request with it".to_owned()
@@ -87,32 +89,32 @@ impl Ceiling {
 }
 
 /// Formats the limit that the data need as a multiple of `used_memory`: `limit / maxmemory`, rounded up to tenths.
-fn word_factor(maxmemory: u64, limit: u64) -> String {
+fn format_limit_to_usage_ratio(maxmemory: u64, limit: u64) -> String {
     let tenths = (u128::from(limit) * 10).div_ceil(u128::from(maxmemory.max(1)));
     format!("more than {}.{} times used_memory", tenths / 10, tenths % 10)
 }
 
-impl Measure {
+impl MemoryUsageCheck {
     /// Creates the check. `workload` and `server` must be the deployed versions, before the edit.
-    pub(super) fn new(ceiling: Ceiling, workload: &ManifestWorkload, server: &Container) -> Self {
+    pub(super) fn new(ceiling: MemoryCeiling, workload: &ManifestWorkload, server: &Container) -> Self {
         let is_cluster = workload.workload.topology == Topology::Cluster;
-        Self { ceiling, command: write_command(workload, server), is_cluster }
+        Self { ceiling, command: format_info_memory_command(workload, server), is_cluster }
     }
 
     /// Prints the check for an edit that is not written yet, after `prefix`.
-    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, prefix: &str) -> io::Result<()> {
-        self.write(page, &format!("{prefix}: first"), "")
+    pub(super) fn print_for_pending_edit(&self, page: &mut Page<'_>, prefix: &str) -> io::Result<()> {
+        self.print_instructions(page, &format!("{prefix}: first"), "")
     }
 
-    pub(super) fn write_after_edit(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.write(page, "before you apply this,", "undo the edit and ")
+    pub(super) fn print_for_written_edit(&self, page: &mut Page<'_>) -> io::Result<()> {
+        self.print_instructions(page, "before you apply this,", "undo the edit and ")
     }
 
-    fn write(&self, page: &mut Page<'_>, prefix: &str, undo_advice: &str) -> io::Result<()> {
+    fn print_instructions(&self, page: &mut Page<'_>, prefix: &str, undo_advice: &str) -> io::Result<()> {
         let metric = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
         let source = if self.command.is_some() { "" } else { " in `INFO memory`" };
-        let (ceiling, advice) = (self.ceiling.name(), self.ceiling.advise_on_larger_data());
-        page.wrapped(
+        let (ceiling, advice) = (self.ceiling.format_for_message(), self.ceiling.format_advice_if_data_is_larger());
+        page.write_wrapped(
             &format!("{prefix} check that {metric}{source} is below {ceiling}; if it is larger, {undo_advice}{advice}"),
             2,
         )?;
@@ -120,7 +122,7 @@ impl Measure {
     }
 }
 
-fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<String> {
+fn format_info_memory_command(workload: &ManifestWorkload, server: &Container) -> Option<String> {
     let object = &workload.workload.object;
     // A chart that no release installs is rendered under its own name in `default`, so its objects' names are guesses.
     let is_name_guessed = workload.is_rendered() && object.namespace == "default";
@@ -139,7 +141,7 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
     };
     let has_cli_password =
         array_at(scene.container_json(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
-    let (flags, query) = match (auth.password, find_password(&scene, server)) {
+    let (flags, query) = match (auth.password, find_password_shell_expression(&scene, server)) {
         _ if has_cli_password => ("", format!("{client} info memory")),
         (Tristate::No, _) | (Tristate::Unknown, None) => ("", format!("{client} info memory")),
         (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
@@ -159,7 +161,7 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
 }
 
 /// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
-fn find_password(scene: &Scene, server: &Container) -> Option<String> {
+fn find_password_shell_expression(scene: &Scene, server: &Container) -> Option<String> {
     let mut expressions = Vec::new();
     for entry in array_at(scene.container_json(server), "/env") {
         let name = text_at(entry, "/name");
@@ -192,12 +194,12 @@ mod tests {
         ManifestSet::from_text("a.yaml", &text, None)
     }
 
-    fn find_ceiling(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<Ceiling> {
+    fn find_ceiling(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<MemoryCeiling> {
         let [old, new] = [old, new].map(|(args, limits)| {
             let set = read_pod(&format!("args: [{args}], resources: {{limits: {{{limits}}}}}"));
             set.workloads()[0].workload.servers().next().unwrap().clone()
         });
-        Ceiling::find(&old, &new, may_evict)
+        MemoryCeiling::find_new_or_lowered(&old, &new, may_evict)
     }
 
     #[test]
@@ -206,7 +208,7 @@ mod tests {
         for old in [none, high] {
             assert_eq!(
                 find_ceiling(old, low, false),
-                Some(Ceiling::Maxmemory { bytes: 100 * MIB, limit: Some(1024 * MIB) })
+                Some(MemoryCeiling::Maxmemory { bytes: 100 * MIB, limit: Some(1024 * MIB) })
             );
             assert_eq!(find_ceiling(old, low, true), None);
         }
@@ -220,7 +222,7 @@ mod tests {
     fn requires_a_check_when_eviction_is_turned_off() {
         let evicting = ("--maxmemory, 100mb, --maxmemory-policy, volatile-ttl", "");
         let keeping = ("--maxmemory, 100mb, --maxmemory-policy, noeviction", "");
-        assert_eq!(find_ceiling(evicting, keeping, false), Some(Ceiling::EndOfEviction(100 * MIB)));
+        assert_eq!(find_ceiling(evicting, keeping, false), Some(MemoryCeiling::EndOfEviction(100 * MIB)));
         assert_eq!(
             find_ceiling(("--maxmemory-policy, volatile-ttl", ""), ("--maxmemory-policy, noeviction", ""), false),
             None
@@ -229,13 +231,13 @@ mod tests {
 
     #[test]
     fn requires_a_check_for_a_new_limit_unless_maxmemory_is_set() {
-        assert_eq!(find_ceiling(("", ""), ("", "memory: 1Gi"), true), Some(Ceiling::Limit(1024 * MIB)));
+        assert_eq!(find_ceiling(("", ""), ("", "memory: 1Gi"), true), Some(MemoryCeiling::Limit(1024 * MIB)));
         assert_eq!(find_ceiling(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false), None);
     }
 
     #[test]
     fn rounds_the_limit_ratio_up() {
-        assert_eq!(word_factor(481 * MIB, 1024 * MIB), "more than 2.2 times used_memory");
+        assert_eq!(format_limit_to_usage_ratio(481 * MIB, 1024 * MIB), "more than 2.2 times used_memory");
     }
 
     #[test]
@@ -252,7 +254,7 @@ mod tests {
         ] {
             let set = read_pod(fields);
             let workloads = set.workloads();
-            let command = write_command(&workloads[0], workloads[0].workload.servers().next().unwrap());
+            let command = format_info_memory_command(&workloads[0], workloads[0].workload.servers().next().unwrap());
             assert_eq!(command, end.map(|end| format!("{start}{end}")));
         }
     }

@@ -59,11 +59,11 @@ mod waiting;
 mod withheld;
 mod words;
 
-pub(crate) use self::diff::write_diff;
-pub(crate) use self::owned_values::{OwnedValues, find_owned_values};
+pub(crate) use self::diff::write_redacted_diff;
+pub(crate) use self::owned_values::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
 pub(crate) use self::project::fix_project;
-pub(crate) use self::run::{Outcome, fix_manifests};
+pub(crate) use self::run::{FixRunOutcome, fix_manifests};
 pub(crate) use self::sealed::has_generated_header;
-pub(crate) use self::selection::{Selection, Suggestions, name_workload};
-pub(crate) use self::summary::{Tense, write_short_summary, write_summary};
-pub(crate) use self::waiting::find_waiting;
+pub(crate) use self::selection::{FixSelection, SuggestionOptions, format_workload_argument};
+pub(crate) use self::summary::{SummaryTense, write_short_summary, write_summary};
+pub(crate) use self::waiting::find_servers_awaiting_memory_limit;

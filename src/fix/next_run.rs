@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::danger::{Danger, EditVerdict, Effect, judge_sets};
-use super::left::Left;
-use super::measure::Measure;
-use super::plan::{Applied, PlannedFixes};
-use super::selection::{Selection, name_workload};
-use crate::change::RandomPlaces;
+use super::danger::{Danger, EditVerdict, RolloutEffect, judge_changed_workloads};
+use super::left::UnfixedFinding;
+use super::measure::MemoryUsageCheck;
+use super::plan::{AppliedFileFix, PlannedFixes};
+use super::selection::{FixSelection, format_workload_argument};
+use crate::change::RandomFieldDetector;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::manifests::ManifestSet;
 use crate::patch::stages::stage_of_finding;
@@ -26,54 +26,59 @@ const HEADING: &str = "These commands write what waits. For one workload at a ti
 
 /// A later `plimsoll fix` command that writes the withheld changes of one workload.
 #[derive(Default)]
-pub(crate) struct NextRun {
+pub(crate) struct FollowUpRun {
     rules: BTreeSet<String>,
     /// True if the command needs `--new`; false if it needs only `--memory` or an earlier deployment.
-    needs_new: bool,
-    gives_size: bool,
+    needs_new_flag: bool,
+    passes_memory_option: bool,
     /// The danger of the restart with its manual step, unless a withheld change has already reported one.
-    step: Option<String>,
+    manual_step: Option<String>,
     /// The effects of deploying the run's changes. Same-named workloads in several overlays may each have their own.
-    effects: BTreeSet<Effect>,
+    effects: BTreeSet<RolloutEffect>,
 }
 
 #[derive(Default)]
-pub(crate) struct NextRuns(BTreeMap<ObjectRef, NextRun>);
+pub(crate) struct FollowUpRuns(BTreeMap<ObjectRef, FollowUpRun>);
 
 impl PlannedFixes {
     /// Plans the `fix` commands to run after this one. `set` must already contain this run's fixes.
-    pub(super) fn plan_next_runs(&self, set: &ManifestSet, policies: &Policies, selection: &Selection) -> NextRuns {
-        let mut runs = NextRuns::default();
-        if !selection.protects() || selection.is_counted {
+    pub(super) fn plan_follow_up_runs(
+        &self,
+        set: &ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) -> FollowUpRuns {
+        let mut runs = FollowUpRuns::default();
+        if !selection.protects_running_servers() || selection.only_counts_fixes {
             return runs;
         }
-        let withheld: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.has_step).collect();
+        let withheld: Vec<&UnfixedFinding> = self.unfixed.iter().filter(|unfixed| unfixed.has_manual_step).collect();
         let released = withheld.iter().map(|unfixed| (unfixed.workload.clone(), unfixed.rule.clone())).collect();
-        let workloads = withheld.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
-        let after_steps = Selection { workloads, precautions_done: released, ..selection.clone() };
-        let mut unlimited: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.lacks_limit).collect();
-        for (workload, planned) in self.plan_next(set, policies, &after_steps) {
+        let workloads = withheld.iter().map(|unfixed| format_workload_argument(&unfixed.workload)).collect();
+        let after_steps = FixSelection { workloads, precautions_done: released, ..selection.clone() };
+        let mut unlimited: Vec<&UnfixedFinding> = self.unfixed.iter().filter(|unfixed| unfixed.lacks_limit).collect();
+        for (workload, planned) in self.simulate_follow_up_runs(set, policies, &after_steps) {
             unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit);
             runs.0.insert(workload, planned.run);
         }
         if selection.memory.is_some() {
             return runs;
         }
-        let workloads = unlimited.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
-        let with_size = Selection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
+        let workloads = unlimited.iter().map(|unfixed| format_workload_argument(&unfixed.workload)).collect();
+        let with_size = FixSelection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
         for (workload, planned) in
-            self.plan_next(set, &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT), &with_size)
+            self.simulate_follow_up_runs(set, &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT), &with_size)
         {
             if !planned.sets_limit {
                 continue;
             }
             let has_step = withheld.iter().any(|unfixed| unfixed.workload == workload && !unfixed.is_postponed);
-            let danger = planned.dangers.iter().find(|danger| danger.has_step());
+            let danger = planned.dangers.iter().find(|danger| danger.can_be_written_after_manual_step());
             let needs_new = has_step || danger.is_some() || !selection.rules.is_empty();
             let step = if has_step { None } else { danger.map(Danger::to_string) };
             runs.0.insert(
                 workload,
-                NextRun { needs_new_flag: needs_new, gives_size: true, manual_step: step, ..planned.run },
+                FollowUpRun { needs_new_flag: needs_new, passes_memory_option: true, manual_step: step, ..planned.run },
             );
         }
         runs
@@ -81,28 +86,38 @@ impl PlannedFixes {
 
     /// Applies the selected changes to a copy of `set`, except those that no manual step makes safe, and judges the
     /// result.
-    fn plan_next(&self, set: &ManifestSet, policies: &Policies, selection: &Selection) -> BTreeMap<ObjectRef, Planned> {
-        let mut runs: BTreeMap<ObjectRef, Planned> = BTreeMap::new();
+    fn simulate_follow_up_runs(
+        &self,
+        set: &ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) -> BTreeMap<ObjectRef, SimulatedRun> {
+        let mut runs: BTreeMap<ObjectRef, SimulatedRun> = BTreeMap::new();
         if selection.workloads.is_empty() {
             return runs;
         }
-        let mut plan = Self { locked: self.locked.clone(), blocked: self.blocked.clone(), ..Self::default() };
-        let without_step = self.held.iter().filter(|(_, danger)| !danger.has_step() || danger.is_refused());
+        let mut plan =
+            Self { locked_files: self.locked_files.clone(), blocked: self.blocked.clone(), ..Self::default() };
+        let without_step = self
+            .withheld_as_harmful
+            .iter()
+            .filter(|(_, danger)| !danger.can_be_written_after_manual_step() || danger.is_rejected_by_api_server());
         plan.blocked.extend(without_step.map(|(key, _)| key.clone()));
         // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
         // reported.
         plan.blocked.extend(self.applied.iter().filter(|(_, fix)| fix.creates_objects()).map(|(key, _)| key.clone()));
         let mut next = set.copy();
-        plan.settle(&mut next, policies, selection);
-        let verdicts =
-            judge_sets([set, &next], &RandomPlaces::default(), policies, |edited| edited.list_dangers(selection));
+        plan.apply_fixes_until_stable(&mut next, policies, selection);
+        let verdicts = judge_changed_workloads([set, &next], &RandomFieldDetector::default(), policies, |edited| {
+            edited.list_dangers(selection)
+        });
         for applied in plan.applied.values() {
-            runs.entry(applied.fixable.finding.workload.clone()).or_default().add(applied, &verdicts);
+            runs.entry(applied.fixable.finding.workload.clone()).or_default().record_applied_fix(applied, &verdicts);
         }
         // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
         // rendering the chart again. So only its rule is added.
-        for later in plan.left.iter().filter(|unfixed| unfixed.is_in_values) {
-            let is_new = !self.left.iter().any(|unfixed| unfixed.is_in_values && unfixed.is_same_finding(later));
+        for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values) {
+            let is_new = !self.unfixed.iter().any(|unfixed| unfixed.is_in_values && unfixed.is_same_finding(later));
             if is_new && let Some(planned) = runs.get_mut(&later.workload) {
                 planned.run.rules.insert(later.rule.clone());
             }
@@ -113,16 +128,16 @@ impl PlannedFixes {
 
 /// A follow-up run, with the results of simulating it in memory.
 #[derive(Default)]
-struct Planned {
-    run: NextRun,
+struct SimulatedRun {
+    run: FollowUpRun,
     sets_limit: bool,
     dangers: Vec<Danger>,
 }
 
-impl Planned {
-    fn add(&mut self, applied: &Applied, verdicts: &[EditVerdict]) {
+impl SimulatedRun {
+    fn record_applied_fix(&mut self, applied: &AppliedFileFix, verdicts: &[EditVerdict]) {
         let finding = &applied.fixable.finding;
-        self.run.needs_new = true;
+        self.run.needs_new_flag = true;
         self.run.rules.insert(finding.rule.to_string());
         self.sets_limit |= stage_of_finding(finding) == Some(Stage::Limit);
         for verdict in verdicts.iter().filter(|verdict| verdict.owner == applied.owner) {
@@ -133,34 +148,34 @@ impl Planned {
     }
 }
 
-impl NextRuns {
-    pub(super) fn append(&mut self, other: Self) {
+impl FollowUpRuns {
+    pub(super) fn merge(&mut self, other: Self) {
         for (workload, added) in other.0 {
             let run = self.0.entry(workload).or_default();
             run.rules.extend(added.rules);
-            run.needs_new |= added.needs_new;
-            run.gives_size |= added.gives_size;
-            run.step = run.step.take().or(added.step);
+            run.needs_new_flag |= added.needs_new_flag;
+            run.passes_memory_option |= added.passes_memory_option;
+            run.manual_step = run.manual_step.take().or(added.manual_step);
             run.effects.extend(added.effects);
         }
     }
 
     /// Adds the withheld changes that the simulation can't make: changes to a chart's values, and changes to Sentinels.
-    pub(crate) fn add_held(&mut self, unfixed: &[Left]) {
-        for withheld in unfixed.iter().filter(|finding| finding.has_step) {
+    pub(crate) fn add_withheld_findings(&mut self, unfixed: &[UnfixedFinding]) {
+        for withheld in unfixed.iter().filter(|finding| finding.has_manual_step) {
             let run = self.0.entry(withheld.workload.clone()).or_default();
             run.rules.insert(withheld.rule.clone());
-            run.needs_new |= !run.gives_size || !withheld.is_postponed;
+            run.needs_new_flag |= !run.passes_memory_option || !withheld.is_postponed;
         }
-        for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_step) {
+        for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_manual_step) {
             if let Some(run) = self.0.get_mut(&withheld.workload) {
                 run.rules.insert(withheld.rule.clone());
             }
         }
-        for withheld in unfixed.iter().filter(|finding| finding.follows_servers) {
+        for withheld in unfixed.iter().filter(|finding| finding.waits_for_server_rollout) {
             let run = self.0.entry(withheld.workload.clone()).or_default();
             // With `--new`, an operator's custom resource would again restart the Sentinels and the servers together.
-            if !run.needs_new {
+            if !run.needs_new_flag {
                 run.rules.insert(withheld.rule.clone());
             }
         }
@@ -168,43 +183,43 @@ impl NextRuns {
 
     /// Prints the follow-up command of each workload. `base_command` is the current command line, without the options
     /// that select what to write.
-    pub(super) fn write(&self, page: &mut Page<'_>, base_command: &str) -> io::Result<()> {
+    pub(super) fn print_commands(&self, page: &mut Page<'_>, base_command: &str) -> io::Result<()> {
         if !self.0.is_empty() {
             writeln!(page.out)?;
-            page.wrapped(HEADING, 0)?;
+            page.write_wrapped(HEADING, 0)?;
         }
         for (workload, run) in &self.0 {
-            let loses_data = run.effects.iter().any(Effect::loses_data);
+            let loses_data = run.effects.iter().any(RolloutEffect::loses_data);
             let loss = if loses_data { " (its restart may lose the keys that you have not moved)" } else { "" };
             let prefix = format!("{workload}{loss}");
-            let measures: BTreeSet<&Measure> =
-                run.effects.iter().filter_map(|effect| effect.measure.as_ref()).collect();
+            let measures: BTreeSet<&MemoryUsageCheck> =
+                run.effects.iter().filter_map(|effect| effect.memory_check.as_ref()).collect();
             if measures.is_empty() {
-                page.wrapped(&prefix, 2)?;
+                page.write_wrapped(&prefix, 2)?;
             }
-            measures.into_iter().try_for_each(|measure| measure.write_before_edit(page, &prefix))?;
-            if let Some(step) = &run.step {
-                page.wrapped(step, 4)?;
+            measures.into_iter().try_for_each(|measure| measure.print_for_pending_edit(page, &prefix))?;
+            if let Some(step) = &run.manual_step {
+                page.write_wrapped(step, 4)?;
             }
             // The command is not wrapped, so that it can be pasted into a shell.
-            writeln!(page.out, "    run `{base_command}{}`", run.write_options(workload))?;
+            writeln!(page.out, "    run `{base_command}{}`", run.format_command_options(workload))?;
         }
         Ok(())
     }
 }
 
-impl NextRun {
-    fn write_options(&self, workload: &ObjectRef) -> String {
-        let name = name_workload(workload);
+impl FollowUpRun {
+    fn format_command_options(&self, workload: &ObjectRef) -> String {
+        let name = format_workload_argument(workload);
         let separator = if name.starts_with('-') { '=' } else { ' ' };
         let mut options = vec![format!(" --workload{separator}{}", quote_for_shell(&name))];
-        if self.gives_size {
+        if self.passes_memory_option {
             options.push(format!("--memory {}", Quantity::of_bytes(FIRST_LIMIT)));
         }
-        if self.needs_new {
+        if self.needs_new_flag {
             options.push("--new".to_owned());
         }
-        if self.needs_new || !self.gives_size {
+        if self.needs_new_flag || !self.passes_memory_option {
             let rules: Vec<&str> = self.rules.iter().map(String::as_str).collect();
             options.push(format!("--rule {}", rules.join(",")));
         }

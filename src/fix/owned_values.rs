@@ -9,33 +9,35 @@ use crate::patch::{AppliedValue, applied_values};
 use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{ChartRelease, DirectiveForm, ValueEdit, Workload};
 
-pub(crate) struct OwnedValues {
+pub(crate) struct OwnedValuesForHelm {
     pub(crate) values: Value,
     /// The chart keys whose value may also contain the user's own configuration lines or options.
     pub(crate) shared_keys: Vec<String>,
     /// The owned values for which the chart has no key.
-    pub(crate) missing: Vec<String>,
+    pub(crate) without_chart_key: Vec<String>,
 }
 
 /// Returns the Helm values that reproduce the workload's owned values; `None` unless a known chart rendered the
 /// workload.
-pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<OwnedValues> {
+pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &Value) -> Option<OwnedValuesForHelm> {
     let release = ChartRelease::recognise_from_workload(object, &workload.servers().next()?.name)?;
     let chart_fields = chart_values(workload, object);
-    let mut owned = OwnedValues { values: json!({}), shared_keys: Vec::new(), missing: Vec::new() };
+    let mut owned = OwnedValuesForHelm { values: json!({}), shared_keys: Vec::new(), without_chart_key: Vec::new() };
     let mut edits = Vec::new();
     for applied in applied_values(object).iter().filter(|applied| applied.holds) {
         let AppliedValue { key, entry, .. } = applied;
         if entry.via.is_none()
-            && chart_fields.as_ref().is_some_and(|chart_fields| is_in_whole_field(applied, chart_fields))
+            && chart_fields.as_ref().is_some_and(|chart_fields| is_covered_by_chart_values(applied, chart_fields))
         {
             continue;
         }
-        match to_edits(applied, workload, release) {
+        match to_helm_value_edits(applied, workload, release) {
             Some(value_edits) => edits.extend(value_edits),
             // The value is left out of the message, because a probe's command may contain a password.
-            None if entry.via.is_none() => owned.missing.push(format!("{} of container {}", key.path, key.container)),
-            None => owned.missing.push(format!("{} {}", key.path, scalar_to_string(&entry.set))),
+            None if entry.via.is_none() => {
+                owned.without_chart_key.push(format!("{} of container {}", key.path, key.container))
+            }
+            None => owned.without_chart_key.push(format!("{} {}", key.path, scalar_to_string(&entry.set))),
         }
     }
     for edit in &edits {
@@ -50,14 +52,14 @@ pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<O
     Some(owned)
 }
 
-fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, chart_fields: &ChartValues) -> bool {
+fn is_covered_by_chart_values(AppliedValue { key, .. }: &AppliedValue, chart_fields: &ChartValues) -> bool {
     !chart_fields
         .left
         .iter()
         .any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
-fn to_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {
+fn to_helm_value_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {
     let AppliedValue { key, entry, .. } = applied;
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
     ChartKeys::for_container(release, workload, container, "")?.translate_step_to_value_edits(&match entry.via {

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::apply::{apply, list_new_objects};
-use super::danger::{Danger, Effect};
-use super::directive::Directive;
-use super::growth::sum_requests;
-use super::left::Left;
-use super::round::{Due, Edited, Round};
-use super::selection::Selection;
-use super::withheld::{Withheld, may_lose_snapshots};
+use super::apply::{apply_chosen_alternative, list_objects_created_by_edits};
+use super::danger::{Danger, RolloutEffect};
+use super::directive::DirectiveToWrite;
+use super::growth::sum_memory_request_bytes;
+use super::left::UnfixedFinding;
+use super::round::{FixRound, ObjectAfterFix, PendingFileFix};
+use super::selection::FixSelection;
+use super::withheld::{WithheldRiskyFix, disables_snapshots_in_shared_source};
 use crate::engine::{self, Alternative, FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
@@ -25,11 +25,11 @@ use crate::rules::Stage;
 const SUGGESTION_ROUNDS: usize = 48;
 
 /// Identifies a finding across rounds by its workload's document, its rule id and its subject.
-pub(super) type Key = (DocumentId, String, String);
+pub(super) type PlannedFindingKey = (DocumentId, String, String);
 
 /// A fix or suggestion that was applied to an object in memory.
 #[derive(Clone)]
-pub(crate) struct Applied {
+pub(crate) struct AppliedFileFix {
     /// The workload's document, within the `ManifestSet` that contains the workload.
     pub(super) owner: DocumentId,
     /// The file of the workload.
@@ -44,10 +44,10 @@ pub(crate) struct Applied {
     /// A warning for the user who applies the manifest to a cluster.
     pub(crate) note: Option<String>,
     /// The effect on a running server of applying all fixes of this workload.
-    pub(super) effect: Option<Effect>,
+    pub(super) effect: Option<RolloutEffect>,
 }
 
-impl Applied {
+impl AppliedFileFix {
     /// Creates the record of a fix, with `document` as both the workload and the changed object.
     fn new(owner: DocumentId, document: &Document, fixable: FixableFinding, chosen: Alternative) -> Self {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
@@ -55,13 +55,13 @@ impl Applied {
     }
 
     pub(super) fn creates_objects(&self) -> bool {
-        !list_new_objects(&self.chosen.edits).is_empty()
+        !list_objects_created_by_edits(&self.chosen.edits).is_empty()
     }
 }
 
 /// An object before and after one fix.
-pub(super) struct ObjectChange {
-    pub(super) key: Key,
+pub(super) struct ObjectChangeByFix {
+    pub(super) key: PlannedFindingKey,
     pub(super) document: DocumentId,
     pub(super) old: Arc<Value>,
     pub(super) new: Arc<Value>,
@@ -70,43 +70,43 @@ pub(super) struct ObjectChange {
 #[derive(Default)]
 pub(super) struct PlannedFixes {
     /// The changes to objects, in the order in which the fixes were applied.
-    pub(super) changes: Vec<ObjectChange>,
+    pub(super) changes: Vec<ObjectChangeByFix>,
     /// The original content of each changed object.
     pub(super) originals: BTreeMap<DocumentId, Arc<Value>>,
-    pub(super) applied: BTreeMap<Key, Applied>,
+    pub(super) applied: BTreeMap<PlannedFindingKey, AppliedFileFix>,
     /// The fixes that are not applied because they change nothing, or don't resolve their finding.
-    pub(super) useless: BTreeMap<Key, Applied>,
+    pub(super) ineffective: BTreeMap<PlannedFindingKey, AppliedFileFix>,
     /// The files that may not be changed.
-    pub(super) locked: BTreeSet<Arc<str>>,
+    pub(super) locked_files: BTreeSet<Arc<str>>,
     /// The fixes that would change a locked file, and the suggestions that can't be written or have no effect.
-    pub(super) blocked: BTreeSet<Key>,
+    pub(super) blocked: BTreeSet<PlannedFindingKey>,
     /// The findings whose fixes or suggestions are withheld because they would harm a running server.
-    pub(super) held: BTreeMap<Key, Danger>,
+    pub(super) withheld_as_harmful: BTreeMap<PlannedFindingKey, Danger>,
     /// The number of fixes that are skipped only because they are Unsafe.
-    pub(super) unsafe_left: usize,
+    pub(super) skipped_unsafe_count: usize,
     /// One message for each fix that would exceed a ResourceQuota.
     pub(super) over_quota: Vec<String>,
-    pub(super) withheld: Vec<Withheld>,
+    pub(super) withheld: Vec<WithheldRiskyFix>,
     /// The findings that still fail `check` after all suggestions are applied.
-    pub(super) left: Vec<Left>,
+    pub(super) unfixed: Vec<UnfixedFinding>,
     /// The suggestions that edit a known chart's Helm values, computed for the original objects. They can only be
     /// applied by rendering the chart again.
-    pub(super) in_values: Vec<Applied>,
+    pub(super) helm_value_suggestions: Vec<AppliedFileFix>,
     /// The sum of the memory requests before any fix, in bytes.
-    pub(super) requested: u64,
+    pub(super) original_request_bytes: u64,
     /// The bytes that the fixes add to the total of the memory requests.
     pub(super) added_memory: u64,
 }
 
 /// The fixes and suggestions that are selected in one round.
 #[derive(Default)]
-struct Selected<'a> {
-    fixes: Vec<Due<'a>>,
-    suggestions: Vec<Due<'a>>,
+struct SelectedFixes<'a> {
+    fixes: Vec<PendingFileFix<'a>>,
+    suggestions: Vec<PendingFileFix<'a>>,
 }
 
 /// The result of one round of fixes.
-enum RoundEnd {
+enum FixRoundResult {
     Changed(BTreeMap<DocumentId, Arc<Value>>),
     /// A fix from an earlier round proved ineffective, so all fixes must be reverted and planned again.
     StartOver,
@@ -115,24 +115,33 @@ enum RoundEnd {
 
 impl PlannedFixes {
     /// Reverts all earlier fixes, and then applies the selected fixes that are not withheld until nothing changes.
-    pub(super) fn settle(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
+    pub(super) fn apply_fixes_until_stable(
+        &mut self,
+        set: &mut ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) {
         let without_advice = policies.with_shown_advice(ShownAdvice::None);
         let mut starts_over = true;
         while starts_over {
-            self.take_back(set);
+            self.revert_all_fixes(set);
             repeat_until_unchanged_with_extra_rounds(
                 if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 },
                 |is_last_round| {
                     // Computing advice is only needed for suggestions in a chart's values, and for findings that remain
                     // unfixed at the end.
                     let reads_values = self.originals.is_empty() && set.anchor_file().is_some();
-                    let mut step =
-                        self.step(set, if reads_values { policies } else { &without_advice }, selection, is_last_round);
-                    if matches!(step, RoundEnd::Done) && !reads_values && !self.left.is_empty() {
-                        step = self.step(set, policies, selection, is_last_round);
+                    let mut step = self.run_fix_round(
+                        set,
+                        if reads_values { policies } else { &without_advice },
+                        selection,
+                        is_last_round,
+                    );
+                    if matches!(step, FixRoundResult::Done) && !reads_values && !self.unfixed.is_empty() {
+                        step = self.run_fix_round(set, policies, selection, is_last_round);
                     }
-                    starts_over = matches!(step, RoundEnd::StartOver);
-                    let RoundEnd::Changed(drafts) = step else { return false };
+                    starts_over = matches!(step, FixRoundResult::StartOver);
+                    let FixRoundResult::Changed(drafts) = step else { return false };
                     for (document, object) in drafts {
                         if let Some(original) = set.replace(document, object) {
                             self.originals.entry(document).or_insert(original);
@@ -145,14 +154,14 @@ impl PlannedFixes {
     }
 
     /// Reverts `set`, and returns the fixes that the user must make by hand: the applied ones and the ineffective ones.
-    pub(super) fn into_needed(mut self, set: &mut ManifestSet) -> Vec<Applied> {
+    pub(super) fn revert_and_list_manual_fixes(mut self, set: &mut ManifestSet) -> Vec<AppliedFileFix> {
         let mut needed = std::mem::take(&mut self.applied);
-        self.take_back(set);
-        needed.extend(self.useless);
+        self.revert_all_fixes(set);
+        needed.extend(self.ineffective);
         needed.into_values().collect()
     }
 
-    pub(super) fn take_back(&mut self, set: &mut ManifestSet) {
+    pub(super) fn revert_all_fixes(&mut self, set: &mut ManifestSet) {
         for (document, original) in std::mem::take(&mut self.originals) {
             set.replace(document, original);
         }
@@ -160,143 +169,187 @@ impl PlannedFixes {
         self.changes.clear();
     }
 
-    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last_round: bool) -> RoundEnd {
+    fn run_fix_round(
+        &mut self,
+        set: &ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+        is_last_round: bool,
+    ) -> FixRoundResult {
         let workloads = set.workloads_under(Some(policies));
-        let requested = sum_requests(&workloads);
+        let requested = sum_memory_request_bytes(&workloads);
         if self.originals.is_empty() {
-            self.requested = requested;
+            self.original_request_bytes = requested;
         }
-        self.added_memory = requested.saturating_sub(self.requested);
-        let Selected { fixes, suggestions } = self.select(set, policies, &workloads, selection);
-        let ineffective_count = self.useless.len();
+        self.added_memory = requested.saturating_sub(self.original_request_bytes);
+        let SelectedFixes { fixes, suggestions } =
+            self.select_fixes_and_suggestions(set, policies, &workloads, selection);
+        let ineffective_count = self.ineffective.len();
         for pending in &fixes {
             // Fixes that are still pending in the last round must be undoing one another.
-            if is_last_round || self.find_applied(pending).is_some_and(|earlier| earlier.edits == pending.chosen.edits)
+            if is_last_round
+                || self
+                    .find_earlier_fix_for_same_finding(pending)
+                    .is_some_and(|earlier| earlier.edits == pending.chosen.edits)
             {
-                self.give_up(set, pending);
+                self.exclude_fix_from_later_rounds(set, pending);
             }
         }
-        if self.useless.len() > ineffective_count {
-            return RoundEnd::StartOver;
+        if self.ineffective.len() > ineffective_count {
+            return FixRoundResult::StartOver;
         }
-        let mut batch = group_by_stage(fixes, |pending| Some(shared_stage(pending))).next().unwrap_or_default();
+        let mut batch = group_by_stage(fixes, |pending| Some(merged_stage_of_fix(pending))).next().unwrap_or_default();
         keep_first_fix_per_directive(&mut batch);
         if batch.is_empty() {
-            let drafts = self.fix_services(set, policies, &workloads, selection);
+            let drafts = self.fix_services_without_workload(set, policies, &workloads, selection);
             if !drafts.is_empty() {
-                return RoundEnd::Changed(drafts);
+                return FixRoundResult::Changed(drafts);
             }
             for pending in suggestions {
-                match self.find_applied(&pending).filter(|earlier| earlier.trust == FixTrust::Suggested) {
+                match self
+                    .find_earlier_fix_for_same_finding(&pending)
+                    .filter(|earlier| earlier.trust == FixTrust::Suggested)
+                {
                     // A suggested new object is not added to `set`, so the finding remains although the suggestion
                     // worked.
-                    Some(earlier) if !list_new_objects(&earlier.edits).is_empty() => {}
+                    Some(earlier) if !list_objects_created_by_edits(&earlier.edits).is_empty() => {}
                     Some(earlier)
                         if earlier.description == pending.chosen.description
                             && earlier.edits == pending.chosen.edits =>
                     {
-                        self.give_up(set, &pending);
-                        return RoundEnd::StartOver;
+                        self.exclude_fix_from_later_rounds(set, &pending);
+                        return FixRoundResult::StartOver;
                     }
                     _ if batch.last().is_some_and(|last| last.owner == pending.owner) => {}
                     _ => batch.push(pending),
                 }
             }
         }
-        let mut round = Round::new(set, policies, &workloads, &batch);
+        let mut round = FixRound::new(set, policies, &workloads, &batch);
         for pending in &batch {
-            match apply(&mut round, pending) {
-                Some(edited) => {
-                    self.record(set, &mut round.drafts, (pending.owner, &pending.fixable, &pending.chosen), edited)
-                }
-                None => self.give_up(set, pending),
+            match apply_chosen_alternative(&mut round, pending) {
+                Some(edited) => self.record_applied_fix(
+                    set,
+                    &mut round.drafts,
+                    (pending.owner, &pending.fixable, &pending.chosen),
+                    edited,
+                ),
+                None => self.exclude_fix_from_later_rounds(set, pending),
             }
         }
-        if batch.is_empty() { RoundEnd::Done } else { RoundEnd::Changed(round.drafts) }
+        if batch.is_empty() { FixRoundResult::Done } else { FixRoundResult::Changed(round.drafts) }
     }
 
     /// Selects the fixes and suggestions to apply from all findings, and records why the others are skipped.
-    fn select<'a>(
+    fn select_fixes_and_suggestions<'a>(
         &mut self,
         set: &ManifestSet,
         policies: &Policies,
         workloads: &'a [ManifestWorkload<'a>],
-        selection: &Selection,
-    ) -> Selected<'a> {
-        let findings = map_in_parallel(workloads, |workload| workload.find_fixable(policies, selection.least_trust()));
-        let mut selected = Selected::default();
-        (self.unsafe_left, self.over_quota, self.withheld, self.left) = Default::default();
+        selection: &FixSelection,
+    ) -> SelectedFixes<'a> {
+        let findings = map_in_parallel(workloads, |workload| {
+            workload.find_fixable(policies, selection.lowest_trust_to_consider())
+        });
+        let mut selected = SelectedFixes::default();
+        (self.skipped_unsafe_count, self.over_quota, self.withheld, self.unfixed) = Default::default();
         if self.originals.is_empty() {
-            self.in_values.clear();
+            self.helm_value_suggestions.clear();
         }
         for (workload, findings) in workloads.iter().zip(findings) {
             let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
             let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
-            for fixable in findings.iter().filter(|fixable| selection.includes(&fixable.finding)) {
-                if let Some(danger) = self.held.get(&key_of(owner, fixable)) {
-                    self.left.push(Left::held(fixable, workload.anchor_file(), danger, selection));
+            for fixable in findings.iter().filter(|fixable| selection.includes_finding(&fixable.finding)) {
+                if let Some(danger) = self.withheld_as_harmful.get(&to_planned_finding_key(owner, fixable)) {
+                    self.unfixed.push(UnfixedFinding::withheld_for_danger(
+                        fixable,
+                        workload.anchor_file(),
+                        danger,
+                        selection,
+                    ));
                     continue;
                 }
-                let to_pending =
-                    |chosen: &Alternative| Due { workload, owner, fixable: fixable.clone(), chosen: chosen.clone() };
-                if let Some(fix) = fixable.automatic_fix().filter(|_| !self.is_locked(set, owner)) {
-                    selected.fixes.extend(self.admit_fix(to_pending(fix), document, selection));
+                let to_pending = |chosen: &Alternative| PendingFileFix {
+                    workload,
+                    owner,
+                    fixable: fixable.clone(),
+                    chosen: chosen.clone(),
+                };
+                if let Some(fix) = fixable.automatic_fix().filter(|_| !self.is_in_locked_file(set, owner)) {
+                    selected.fixes.extend(self.accept_fix_or_record_skip_reason(to_pending(fix), document, selection));
                 }
-                if !selection.wants_suggestion(fixable) {
+                if !selection.should_apply_suggestion_for(fixable) {
                     continue;
                 }
                 match selection.choose_suggestion(fixable).map(to_pending) {
-                    Some(pending) if can_write(&pending) && !self.blocked.contains(&key_of(owner, fixable)) => {
+                    Some(pending)
+                        if can_write_suggestion_to_manifest(&pending)
+                            && !self.blocked.contains(&to_planned_finding_key(owner, fixable)) =>
+                    {
                         selected.suggestions.push(pending);
                         continue;
                     }
                     Some(pending) if self.originals.is_empty() && !pending.chosen.values.is_empty() => {
-                        self.in_values.push(Applied::new(owner, document, pending.fixable, pending.chosen));
+                        self.helm_value_suggestions.push(AppliedFileFix::new(
+                            owner,
+                            document,
+                            pending.fixable,
+                            pending.chosen,
+                        ));
                     }
                     _ => {}
                 }
-                self.left.push(Left::new(fixable, workload.anchor_file(), selection));
+                self.unfixed.push(UnfixedFinding::new(fixable, workload.anchor_file(), selection));
             }
         }
         selected
     }
 
     /// Returns `pending` if it should be applied. Otherwise records why it is skipped, and returns `None`.
-    fn admit_fix<'a>(&mut self, pending: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
-        let (key, finding) = (key_of(pending.owner, &pending.fixable), &pending.fixable.finding);
-        if !selection.trusts(&pending.chosen) && !selection.is_released(finding) {
-            self.unsafe_left += usize::from(pending.chosen.capacity_shortage.is_none());
+    fn accept_fix_or_record_skip_reason<'a>(
+        &mut self,
+        pending: PendingFileFix<'a>,
+        document: &Document,
+        selection: &FixSelection,
+    ) -> Option<PendingFileFix<'a>> {
+        let (key, finding) = (to_planned_finding_key(pending.owner, &pending.fixable), &pending.fixable.finding);
+        if !selection.accepts_trust_level_of(&pending.chosen) && !selection.are_precautions_done_for(finding) {
+            self.skipped_unsafe_count += usize::from(pending.chosen.capacity_shortage.is_none());
         } else if let Some(shortage) = &pending.chosen.capacity_shortage {
             self.over_quota.push(format!("{}: {} is not fixed: {shortage}", finding.workload, finding.rule));
-        } else if let Some(risk) = selection.find_risk(&pending) {
-            self.withheld.push(Withheld::new(finding, &document.file, risk));
-        } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
+        } else if let Some(risk) = selection.find_reason_to_withhold(&pending) {
+            self.withheld.push(WithheldRiskyFix::new(finding, &document.file, risk));
+        } else if !self.ineffective.contains_key(&key) && !self.blocked.contains(&key) {
             return Some(pending);
         }
         None
     }
 
-    fn find_applied(&self, pending: &Due) -> Option<&Alternative> {
-        self.applied.get(&key_of(pending.owner, &pending.fixable)).map(|applied| &applied.chosen)
+    fn find_earlier_fix_for_same_finding(&self, pending: &PendingFileFix) -> Option<&Alternative> {
+        self.applied.get(&to_planned_finding_key(pending.owner, &pending.fixable)).map(|applied| &applied.chosen)
     }
 
     /// Excludes a fix or suggestion from all later rounds.
-    fn give_up(&mut self, set: &ManifestSet, Due { owner, fixable, chosen, .. }: &Due) {
-        let key = key_of(*owner, fixable);
+    fn exclude_fix_from_later_rounds(
+        &mut self,
+        set: &ManifestSet,
+        PendingFileFix { owner, fixable, chosen, .. }: &PendingFileFix,
+    ) {
+        let key = to_planned_finding_key(*owner, fixable);
         if chosen.trust == FixTrust::Suggested {
             self.blocked.insert(key);
         } else if let Some(document) = set.document(*owner) {
-            self.useless.insert(key, Applied::new(*owner, document, fixable.clone(), chosen.clone()));
+            self.ineffective.insert(key, AppliedFileFix::new(*owner, document, fixable.clone(), chosen.clone()));
         }
     }
 
     /// Fixes the Services that are not the governing Service of any workload, as the webhook would on their creation.
-    fn fix_services(
+    fn fix_services_without_workload(
         &mut self,
         set: &ManifestSet,
         policies: &Policies,
         workloads: &[ManifestWorkload],
-        selection: &Selection,
+        selection: &FixSelection,
     ) -> BTreeMap<DocumentId, Arc<Value>> {
         let mut skipped = selection.skipped.clone();
         for workload in workloads {
@@ -307,70 +360,73 @@ impl PlannedFixes {
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
             let Some(service) = set.document(document).map(Document::value) else { continue };
             let fixable = engine::find_fixable_finding_on_new_service(policies, service);
-            let Some(fixable) = fixable.filter(|fixable| selection.includes(&fixable.finding)) else { continue };
-            if selection.protects() {
+            let Some(fixable) = fixable.filter(|fixable| selection.includes_finding(&fixable.finding)) else {
+                continue;
+            };
+            if selection.protects_running_servers() {
                 let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));
-                self.left.push(Left::for_service(&fixable, file.unwrap_or_default()));
+                self.unfixed.push(UnfixedFinding::withheld_for_cluster_ip_change(&fixable, file.unwrap_or_default()));
                 continue;
             }
             let mut object = Value::clone(service);
             if let (Some(fix), Ok(true)) =
                 (fixable.automatic_fix(), patch::apply_fix(&mut object, None, &fixable.finding))
             {
-                let edited = Edited { document, object: Arc::new(object), description: None };
-                self.record(set, &mut drafts, (document, &fixable, fix), vec![edited]);
+                let edited = ObjectAfterFix { document, object: Arc::new(object), description: None };
+                self.record_applied_fix(set, &mut drafts, (document, &fixable, fix), vec![edited]);
             }
         }
         drafts
     }
 
-    fn is_locked(&self, set: &ManifestSet, document: DocumentId) -> bool {
-        set.document(document).is_none_or(|document| self.locked.contains(&document.file))
+    fn is_in_locked_file(&self, set: &ManifestSet, document: DocumentId) -> bool {
+        set.document(document).is_none_or(|document| self.locked_files.contains(&document.file))
     }
 
-    fn record(
+    fn record_applied_fix(
         &mut self,
         set: &ManifestSet,
         drafts: &mut BTreeMap<DocumentId, Arc<Value>>,
         (owner, fixable, chosen): (DocumentId, &FixableFinding, &Alternative),
-        edits: Vec<Edited>,
+        edits: Vec<ObjectAfterFix>,
     ) {
-        let key = key_of(owner, fixable);
-        if edits.iter().any(|edited| self.is_locked(set, edited.document)) {
+        let key = to_planned_finding_key(owner, fixable);
+        if edits.iter().any(|edited| self.is_in_locked_file(set, edited.document)) {
             self.blocked.insert(key);
             return;
         }
-        for Edited { document, object, description } in edits {
+        for ObjectAfterFix { document, object, description } in edits {
             let Some((workload_document, changed)) = set.document(owner).zip(set.document(document)) else { continue };
-            let mut applied = Applied::new(owner, changed, fixable.clone(), chosen.clone());
+            let mut applied = AppliedFileFix::new(owner, changed, fixable.clone(), chosen.clone());
             applied.file = Arc::clone(&workload_document.file);
-            applied.note = warn_of_immutable(&changed.name, changed.value(), &object);
+            applied.note = format_immutable_field_warning(&changed.name, changed.value(), &object);
             applied.chosen.description = description.unwrap_or(applied.chosen.description);
             let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.value()));
-            self.changes.push(ObjectChange { key: key.clone(), document, old, new: object });
+            self.changes.push(ObjectChangeByFix { key: key.clone(), document, old, new: object });
             self.applied.insert(key.clone(), applied);
         }
     }
 }
 
 /// Drops all but the first fix of each directive. A later round derives the others again from the first one's result.
-fn keep_first_fix_per_directive(batch: &mut Vec<Due>) {
+fn keep_first_fix_per_directive(batch: &mut Vec<PendingFileFix>) {
     let mut directives = BTreeSet::new();
     batch.retain(|pending| {
-        let directive = Directive::of(pending).filter(|_| pending.chosen.fields.is_empty());
+        let directive =
+            DirectiveToWrite::from_selected_alternative(pending).filter(|_| pending.chosen.fields.is_empty());
         directive.is_none_or(|directive| {
             directives.insert((pending.owner, directive.container.to_owned(), directive.name.to_owned()))
         })
     });
 }
 
-pub(super) fn key_of(owner: DocumentId, fixable: &FixableFinding) -> Key {
+pub(super) fn to_planned_finding_key(owner: DocumentId, fixable: &FixableFinding) -> PlannedFindingKey {
     (owner, fixable.finding.rule.to_string(), fixable.finding.subject.clone())
 }
 
 /// Returns the stage in which a fix is applied. Stages are merged, since each round reads all workloads again. Three
 /// remain, because requests and maxmemory depend on the limit, and a startupProbe on maxmemory and the other probes.
-fn shared_stage(pending: &Due) -> Stage {
+fn merged_stage_of_fix(pending: &PendingFileFix) -> Stage {
     match stage_of_finding(&pending.fixable.finding) {
         Some(Stage::Limit) => Stage::Limit,
         Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => Stage::Request,
@@ -380,14 +436,14 @@ fn shared_stage(pending: &Due) -> Stage {
 
 /// Returns false if a suggestion can't safely be written into the workload's manifests. A new object can only be added
 /// to a plain YAML file.
-fn can_write(pending: &Due) -> bool {
+fn can_write_suggestion_to_manifest(pending: &PendingFileFix) -> bool {
     let takes_objects = !pending.workload.is_rendered() && !pending.workload.file().ends_with(".json");
-    let has_place = takes_objects || list_new_objects(&pending.chosen.edits).is_empty();
-    has_place && pending.chosen.values.is_empty() && !may_lose_snapshots(pending)
+    let has_place = takes_objects || list_objects_created_by_edits(&pending.chosen.edits).is_empty();
+    has_place && pending.chosen.values.is_empty() && !disables_snapshots_in_shared_source(pending)
 }
 
 /// Returns a warning if the API server would refuse the change from `old` to `new` as an update.
-fn warn_of_immutable(name: &ObjectRef, old: &Value, new: &Value) -> Option<String> {
+fn format_immutable_field_warning(name: &ObjectRef, old: &Value, new: &Value) -> Option<String> {
     let is_changed = |at: &str| Pointer::new(at).find(old) != Pointer::new(at).find(new);
     if is_changed("/spec/clusterIP") {
         return Some(format!(

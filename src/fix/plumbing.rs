@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::{Pointer, array_at, text_at};
 
 /// Returns a copy of `workload` without the volumes of `config_maps` and without their mounts.
-pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
+pub(super) fn without_config_map_volumes(workload: &Value, config_maps: &[&str]) -> Value {
     let mut workload = workload.clone();
     let Some(pod) = workload.pointer_mut("/spec/template/spec") else { return workload };
     let mut volumes = Vec::new();
@@ -33,7 +33,7 @@ pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
 
 /// Returns true for a script line that is only boilerplate around appended directives: the start or end of a
 /// here-document, or an `echo` of a blank line or a comment.
-pub(super) fn is_frame_of_appended_text(line: &str) -> bool {
+pub(super) fn is_heredoc_or_echo_boilerplate(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     match words.as_slice() {
         ["EOF"] | ["cat", ">>", _, "<<", "EOF" | "'EOF'"] | ["echo", "\"\"", ">>", _] => true,

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::helm_charts::{drop_superseded, fix_all_releases};
+use super::helm_charts::{drop_edits_superseded_by_overlay_fixes, fix_releases_including_overlay_charts};
 use super::overlays::fix_overlays;
 use super::plan::PlannedFixes;
-use super::run::{Outcome, fix_manifests};
-use super::selection::Selection;
-use super::waiting::find_waiting;
+use super::run::{FixRunOutcome, fix_manifests};
+use super::selection::FixSelection;
+use super::waiting::find_servers_awaiting_memory_limit;
 use crate::manifests::Project;
 use crate::policy::Policies;
 
@@ -21,15 +21,15 @@ pub(crate) fn fix_project(
     project: &mut Project,
     editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
-    selection: &Selection,
-) -> Outcome {
-    let waiting = find_waiting(project.sets(), policies, selection);
+    selection: &FixSelection,
+) -> FixRunOutcome {
+    let waiting = find_servers_awaiting_memory_limit(project.sets(), policies, selection);
     // Helm releases are fixed first, because their edits replace renderings, whose remaining fixes are listed
     // afterwards.
-    let mut releases = fix_all_releases(project, editable_files, policies, selection);
+    let mut releases = fix_releases_including_overlay_charts(project, editable_files, policies, selection);
     let others = fix_manifests_and_overlays(project, editable_files, policies, selection);
-    drop_superseded(&mut releases, &others, project);
-    let mut outcome = others.with_releases(releases);
+    drop_edits_superseded_by_overlay_fixes(&mut releases, &others, project);
+    let mut outcome = others.merge_helm_outcome(releases);
     outcome.waiting = waiting;
     outcome
 }
@@ -38,9 +38,9 @@ fn fix_manifests_and_overlays(
     project: &mut Project,
     editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
-    selection: &Selection,
-) -> Outcome {
-    let mut outcome = fix_plain(project, policies, selection);
+    selection: &FixSelection,
+) -> FixRunOutcome {
+    let mut outcome = fix_plain_manifests(project, policies, selection);
     outcome.is_partial |= project.unjudged.has_reported();
     let patched: Vec<_> = project.renderings.iter().map(|set| project.patches.find_changed(set, policies)).collect();
     let mut overlays = fix_overlays(project, editable_files, &patched, (policies, selection));
@@ -48,8 +48,8 @@ fn fix_manifests_and_overlays(
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
         outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
         let mut plan = PlannedFixes::default();
-        plan.run(rendering, policies, selection);
-        outcome.next_runs.append(plan.plan_next_runs(rendering, policies, selection));
+        plan.apply_harmless_fixes(rendering, policies, selection);
+        outcome.next_runs.merge(plan.plan_follow_up_runs(rendering, policies, selection));
         for sentence in std::mem::take(&mut plan.over_quota) {
             if !outcome.over_quota.contains(&sentence) {
                 outcome.over_quota.push(sentence);
@@ -60,12 +60,12 @@ fn fix_manifests_and_overlays(
                 outcome.withheld.push(withheld);
             }
         }
-        outcome.left.append(&mut plan.left);
-        for needed in plan.into_needed(rendering) {
+        outcome.unfixed.append(&mut plan.unfixed);
+        for needed in plan.revert_and_list_manual_fixes(rendering) {
             if patched.contains(&needed.owner) {
-                outcome.patched.push(needed);
+                outcome.fixes_under_deployer_patches.push(needed);
             } else {
-                outcome.by_hand.extend(overlays.find_left(index, needed));
+                outcome.manual_fixes.extend(overlays.keep_fix_if_unwritten(index, needed));
             }
         }
     }
@@ -73,18 +73,20 @@ fn fix_manifests_and_overlays(
 }
 
 /// Fixes the plain manifests. For objects that Flux or Argo CD may patch, the fixes are only listed.
-fn fix_plain(project: &mut Project, policies: &Policies, selection: &Selection) -> Outcome {
+fn fix_plain_manifests(project: &mut Project, policies: &Policies, selection: &FixSelection) -> FixRunOutcome {
     let mut unpatched =
-        Selection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
+        FixSelection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
     for overlay in &project.overlays.unnamed {
-        unpatched.bases.extend(overlay.list_inputs().map(|file| (file.to_owned(), overlay.name().to_owned())));
+        unpatched
+            .files_of_other_overlays
+            .extend(overlay.list_inputs().map(|file| (file.to_owned(), overlay.name().to_owned())));
     }
     let mut outcome = fix_manifests(&mut project.plain, policies, &unpatched, &[]);
     if !unpatched.skipped.is_empty() {
         let mut plan = PlannedFixes::default();
-        plan.run(&mut project.plain, policies, selection);
-        outcome.patched = plan.into_needed(&mut project.plain);
-        outcome.patched.retain(|needed| unpatched.skipped.contains(&needed.owner));
+        plan.apply_harmless_fixes(&mut project.plain, policies, selection);
+        outcome.fixes_under_deployer_patches = plan.revert_and_list_manual_fixes(&mut project.plain);
+        outcome.fixes_under_deployer_patches.retain(|needed| unpatched.skipped.contains(&needed.owner));
     }
     outcome
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::finding_id::FindingId;
-use super::plan::Applied;
-use super::plumbing::{is_frame_of_appended_text, unmount};
-use super::words::means_the_same;
+use super::plan::AppliedFileFix;
+use super::plumbing::{is_heredoc_or_echo_boilerplate, without_config_map_volumes};
+use super::words::are_directive_values_equivalent;
 use crate::engine::FixTrust;
 use crate::kubernetes::{
     ObjectRef, Pointer, Quantity, list_differing_fields, list_refused_changes, scalar_to_string,
@@ -21,11 +21,11 @@ use crate::purpose::PURPOSE;
 use crate::rules::{Edit, RuleId, Severity};
 
 /// The minimum number of hex digits for an annotation's value to count as a checksum.
-const MIN_DIGEST: usize = 8;
+const MIN_CHECKSUM_LENGTH: usize = 8;
 
 /// The eviction policy of a server that sets none.
-const DEFAULT_POLICY: &str = "noeviction";
-const POLICY: &str = "maxmemory-policy";
+const DEFAULT_EVICTION_POLICY: &str = "noeviction";
+const EVICTION_POLICY_DIRECTIVE: &str = "maxmemory-policy";
 
 /// A snapshot of the objects that a chart or overlay renders, with their findings.
 #[derive(Clone)]
@@ -39,18 +39,23 @@ pub(super) struct Rendering {
 }
 
 impl Rendering {
-    pub(super) fn of(set: &ManifestSet, policies: &Policies) -> Self {
+    pub(super) fn from_manifests(set: &ManifestSet, policies: &Policies) -> Self {
         let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
         let mut serious = BTreeSet::new();
         let policies = &policies.with_shown_advice(ShownAdvice::None);
         for workload in set.workloads_under(Some(policies)) {
             for judged in workload.judge(policies) {
-                findings.insert(FindingId::of(&judged.finding));
-                serious.extend((judged.finding.severity >= Severity::Medium).then(|| FindingId::of(&judged.finding)));
+                findings.insert(FindingId::from_finding(&judged.finding));
+                serious.extend(
+                    (judged.finding.severity >= Severity::Medium).then(|| FindingId::from_finding(&judged.finding)),
+                );
             }
             findings.extend(
-                workload.find_fixable(policies, FixTrust::Unsafe).iter().map(|fixable| FindingId::of(&fixable.finding)),
+                workload
+                    .find_fixable(policies, FixTrust::Unsafe)
+                    .iter()
+                    .map(|fixable| FindingId::from_finding(&fixable.finding)),
             );
             for server in workload.workload.servers() {
                 let bytes = server.config.as_ref().and_then(|config| Some(config.maxmemory.value()?.value));
@@ -60,16 +65,16 @@ impl Rendering {
         Self { objects, findings, serious, maxmemory }
     }
 
-    pub(super) fn has(&self, finding: &FindingId) -> bool {
+    pub(super) fn has_finding(&self, finding: &FindingId) -> bool {
         self.findings.contains(finding)
     }
 
-    pub(super) fn object(&self, name: &ObjectRef) -> Option<&Value> {
+    pub(super) fn find_object(&self, name: &ObjectRef) -> Option<&Value> {
         self.objects.get(name).map(|object| &**object)
     }
 
     /// Finds an object by name. A generated ConfigMap also matches if only Kustomize's hash suffix differs.
-    fn find_counterpart(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
+    fn find_object_ignoring_hash_suffix(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
         self.objects.get_key_value(name).or_else(|| {
             let stem = strip_kustomize_hash_suffix(&name.name).filter(|_| name.kind == "ConfigMap")?;
             self.objects.iter().find(|(other, _)| {
@@ -83,7 +88,7 @@ impl Rendering {
 
 /// The reason why an edit of source files fails verification and is not written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Disproof {
+pub(super) enum VerificationFailure {
     #[error("it would add or remove {0}")]
     Object(ObjectRef),
     #[error("it would also change {1} of {0}")]
@@ -99,107 +104,128 @@ pub(super) enum Disproof {
 }
 
 /// The conditions for the lenient check of an edit to a known chart's values, which may change any derived field.
-pub(super) struct Tolerance<'a> {
+pub(super) struct LenientCheckOptions<'a> {
     /// The rules whose new findings are accepted, because the advice has warned of them.
-    pub(super) announced: &'a [RuleId],
+    pub(super) announced_rules: &'a [RuleId],
     pub(super) is_new: bool,
 }
 
 /// The changes that an edit may make to one rendering.
 #[derive(Clone)]
-pub(super) struct Proof {
+pub(super) struct RenderingVerifier {
     pub(super) before: Rendering,
     intended: Rendering,
     /// The Redis directives that the fixes set. The edited sources may deliver them in another place than `intended`
     /// does.
     directives: Vec<DirectiveWords>,
     /// The findings that only appear after another fix, such as a replica buffer finding after a maxmemory is set.
-    later: Vec<FindingId>,
+    follow_up_findings: Vec<FindingId>,
     /// The fields that differ between two renderings of the same sources. A root pointer means that the object's name
     /// is random.
-    random: BTreeSet<(ObjectRef, Pointer)>,
+    random_fields: BTreeSet<(ObjectRef, Pointer)>,
 }
 
-impl Proof {
+impl RenderingVerifier {
     /// Creates the check for one edit. `intended` is the rendering `before` with `fixes` applied in memory.
-    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixes: impl Iterator<Item = &'a Applied>) -> Self {
-        let fixes: Vec<&Applied> = fixes.collect();
-        let later = fixes.iter().map(|fix| FindingId::of(&fix.fixable.finding)).filter(|id| !before.has(id)).collect();
+    pub(super) fn new<'a>(
+        before: Rendering,
+        intended: Rendering,
+        fixes: impl Iterator<Item = &'a AppliedFileFix>,
+    ) -> Self {
+        let fixes: Vec<&AppliedFileFix> = fixes.collect();
+        let later = fixes
+            .iter()
+            .map(|fix| FindingId::from_finding(&fix.fixable.finding))
+            .filter(|id| !before.has_finding(id))
+            .collect();
         let mut directives = Vec::new();
         for edit in fixes.iter().flat_map(|fix| &fix.chosen.edits) {
             if let Edit::Directive { name, value, .. } = edit {
-                let [name, value] = [name, value].map(|text| list_words(Some(&text.as_str().into())));
+                let [name, value] =
+                    [name, value].map(|text| split_config_or_command_into_words(Some(&text.as_str().into())));
                 directives.push(DirectiveWords { name, value });
             }
         }
-        Self { before, intended, directives, later, random: BTreeSet::new() }
+        Self { before, intended, directives, follow_up_findings: later, random_fields: BTreeSet::new() }
     }
 
     /// Allows changes to every field that differs in a second rendering of the unchanged sources, such as a random
     /// password.
-    pub(super) fn allow_random(&mut self, second_rendering: &Rendering) {
+    pub(super) fn allow_randomly_generated_fields(&mut self, second_rendering: &Rendering) {
         for (name, old) in &self.before.objects {
             let places = second_rendering
-                .object(name)
+                .find_object(name)
                 .map_or_else(|| vec![Pointer::root()], |new| list_differing_fields(old, new));
-            self.random.extend(places.into_iter().map(|at| (name.clone(), at)));
+            self.random_fields.extend(places.into_iter().map(|at| (name.clone(), at)));
         }
     }
 
     /// Allows the edit to introduce `finding`, which a later edit may resolve.
-    pub(super) fn allow_finding(&mut self, finding: &FindingId) {
+    pub(super) fn allow_new_finding(&mut self, finding: &FindingId) {
         self.intended.findings.insert(finding.clone());
     }
 
     /// Copies the random fields from `previous`, which verified the edit that produced `self.before`.
-    pub(super) fn inherit_random(&mut self, previous: &Self) {
-        self.random.clone_from(&previous.random);
-        let renamed = self.before.objects.keys().filter(|name| previous.before.find_counterpart(name).is_none());
-        self.random.extend(renamed.map(|name| (name.clone(), Pointer::root())));
+    pub(super) fn copy_random_fields_from(&mut self, previous: &Self) {
+        self.random_fields.clone_from(&previous.random_fields);
+        let renamed =
+            self.before.objects.keys().filter(|name| previous.before.find_object_ignoring_hash_suffix(name).is_none());
+        self.random_fields.extend(renamed.map(|name| (name.clone(), Pointer::root())));
     }
 
     /// Checks that only the intended fields changed, that no finding is new, and that `resolved_findings` no longer
     /// appear.
-    pub(super) fn check(&self, after: &Rendering, resolved_findings: &[FindingId]) -> Result<(), Disproof> {
-        self.check_objects(after)?;
+    pub(super) fn verify_only_intended_changes(
+        &self,
+        after: &Rendering,
+        resolved_findings: &[FindingId],
+    ) -> Result<(), VerificationFailure> {
+        self.verify_object_changes_are_intended(after)?;
         for (server, bytes) in &after.maxmemory {
             if [&self.before, &self.intended].iter().all(|known| known.maxmemory.get(server) != Some(bytes)) {
-                return Err(Disproof::Maxmemory(server.0.clone()));
+                return Err(VerificationFailure::Maxmemory(server.0.clone()));
             }
         }
-        let mut new = after.findings.iter().filter(|finding| !self.before.has(finding) && !self.intended.has(finding));
+        let mut new = after
+            .findings
+            .iter()
+            .filter(|finding| !self.before.has_finding(finding) && !self.intended.has_finding(finding));
         // A new finding is tolerated while its workload still has follow-up fixes to come, which will resolve it.
-        if let Some(new) =
-            new.find(|finding| !self.later.iter().any(|id| id.workload == finding.workload && after.has(id)))
-        {
-            return Err(Disproof::NewFinding(new.clone().into()));
+        if let Some(new) = new.find(|finding| {
+            !self.follow_up_findings.iter().any(|id| id.workload == finding.workload && after.has_finding(id))
+        }) {
+            return Err(VerificationFailure::NewFinding(new.clone().into()));
         }
         resolved_findings
             .iter()
-            .find(|finding| after.has(finding))
-            .map_or(Ok(()), |remaining| Err(Disproof::FindingStays(remaining.clone().into())))
+            .find(|finding| after.has_finding(finding))
+            .map_or(Ok(()), |remaining| Err(VerificationFailure::FindingStays(remaining.clone().into())))
     }
 
     /// Checks only that nothing gets worse: no server or known maxmemory disappears, no unannounced serious finding
     /// appears, and the API server would accept the update.
-    pub(super) fn check_outcome(&self, after: &Rendering, tolerance: &Tolerance) -> Result<(), Disproof> {
+    pub(super) fn verify_nothing_gets_worse(
+        &self,
+        after: &Rendering,
+        tolerance: &LenientCheckOptions,
+    ) -> Result<(), VerificationFailure> {
         for (server, bytes) in &self.before.maxmemory {
             match after.maxmemory.get(server) {
-                None => return Err(Disproof::Object(server.0.clone())),
-                Some(None) if bytes.is_some() => return Err(Disproof::Maxmemory(server.0.clone())),
+                None => return Err(VerificationFailure::Object(server.0.clone())),
+                Some(None) if bytes.is_some() => return Err(VerificationFailure::Maxmemory(server.0.clone())),
                 Some(_) => {}
             }
         }
         let mut new = after.serious.difference(&self.before.serious);
-        if let Some(new) = new.find(|new| !tolerance.announced.iter().any(|rule| rule.as_str() == new.rule)) {
-            return Err(Disproof::NewFinding(new.clone().into()));
+        if let Some(new) = new.find(|new| !tolerance.announced_rules.iter().any(|rule| rule.as_str() == new.rule)) {
+            return Err(VerificationFailure::NewFinding(new.clone().into()));
         }
         if tolerance.is_new {
             return Ok(());
         }
         for (name, old) in &self.before.objects {
-            if after.object(name).is_some_and(|new| !list_refused_changes(old, new).is_empty()) {
-                return Err(Disproof::Refused(name.clone()));
+            if after.find_object(name).is_some_and(|new| !list_refused_changes(old, new).is_empty()) {
+                return Err(VerificationFailure::Refused(name.clone()));
             }
         }
         Ok(())
@@ -207,8 +233,8 @@ impl Proof {
 
     /// Lists the workloads whose `replicas` changed to the intended number. Charts derive scripts and Services from
     /// that number.
-    fn list_scaled(&self, after: &Rendering) -> Vec<&ObjectRef> {
-        let count = |rendering: &Rendering, name| rendering.object(name)?.pointer("/spec/replicas")?.as_u64();
+    fn list_workloads_scaled_as_intended(&self, after: &Rendering) -> Vec<&ObjectRef> {
+        let count = |rendering: &Rendering, name| rendering.find_object(name)?.pointer("/spec/replicas")?.as_u64();
         let mut names: Vec<&ObjectRef> = self.before.objects.keys().collect();
         names.retain(|name| {
             count(after, *name) != count(&self.before, *name) && count(after, *name) == count(&self.intended, *name)
@@ -216,13 +242,15 @@ impl Proof {
         names
     }
 
-    fn check_objects(&self, after: &Rendering) -> Result<(), Disproof> {
-        let scaled = self.list_scaled(after);
+    fn verify_object_changes_are_intended(&self, after: &Rendering) -> Result<(), VerificationFailure> {
+        let scaled = self.list_workloads_scaled_as_intended(after);
         let mut random_kinds = Vec::new();
         let mut added = Vec::new();
         let mut config_maps = Vec::new();
-        for (name, object) in after.objects.iter().filter(|(name, _)| self.before.find_counterpart(name).is_none()) {
-            if name.kind == "ConfigMap" && self.holds_only_directives(object) {
+        for (name, object) in
+            after.objects.iter().filter(|(name, _)| self.before.find_object_ignoring_hash_suffix(name).is_none())
+        {
+            if name.kind == "ConfigMap" && self.contains_only_fix_directives(object) {
                 config_maps.push(name.name.as_str());
             } else if scaled.is_empty() || name.kind != "Service" {
                 added.push(name);
@@ -230,9 +258,9 @@ impl Proof {
         }
         for (name, old) in &self.before.objects {
             let is_derived = scaled.contains(&name) || (!scaled.is_empty() && name.kind == "ConfigMap");
-            let Some((_, new)) = after.find_counterpart(name) else {
-                if !self.random.contains(&(name.clone(), Pointer::root())) {
-                    return Err(Disproof::Object(name.clone()));
+            let Some((_, new)) = after.find_object_ignoring_hash_suffix(name) else {
+                if !self.random_fields.contains(&(name.clone(), Pointer::root())) {
+                    return Err(VerificationFailure::Object(name.clone()));
                 }
                 random_kinds.push(&name.kind);
                 continue;
@@ -240,28 +268,30 @@ impl Proof {
             if is_derived {
                 continue;
             }
-            let new: &Value = if config_maps.is_empty() { new } else { &unmount(new, &config_maps) };
-            let intended = self.intended.object(name).unwrap_or(old);
+            let new: &Value = if config_maps.is_empty() { new } else { &without_config_map_volumes(new, &config_maps) };
+            let intended = self.intended.find_object(name).unwrap_or(old);
             for at in list_differing_fields(old, new) {
-                let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
-                if !self.allows(&place)
-                    && !annotates_pods_instead(&place, intended)
-                    && !self.random.contains(&(name.clone(), at.clone()))
+                let place =
+                    FieldInRenderings { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
+                if !self.is_field_change_allowed(&place)
+                    && !puts_intended_purpose_on_pod_template(&place, intended)
+                    && !self.random_fields.contains(&(name.clone(), at.clone()))
                 {
-                    return Err(Disproof::Place(name.clone().into(), at));
+                    return Err(VerificationFailure::Place(name.clone().into(), at));
                 }
             }
         }
         for name in added {
             let index = random_kinds.iter().position(|kind| **kind == name.kind);
-            random_kinds.swap_remove(index.ok_or_else(|| Disproof::Object(name.clone()))?);
+            random_kinds.swap_remove(index.ok_or_else(|| VerificationFailure::Object(name.clone()))?);
         }
         Ok(())
     }
 
-    fn allows(&self, difference: &Difference) -> bool {
-        let Difference { at, old, new, intended } = *difference;
-        if new == intended || new.zip(intended).is_some_and(|(new, intended)| is_same_amount(new, intended)) {
+    fn is_field_change_allowed(&self, difference: &FieldInRenderings) -> bool {
+        let FieldInRenderings { at, old, new, intended } = *difference;
+        if new == intended || new.zip(intended).is_some_and(|(new, intended)| is_same_value_or_quantity(new, intended))
+        {
             return true;
         }
         // Charts derive both timeouts of a probe from one value, so a timeout may differ from the intended one by a
@@ -269,42 +299,45 @@ impl Proof {
         if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
             return true;
         }
-        if new.and_then(Value::as_str).is_some_and(|new| is_derived_from_content(at, old.and_then(Value::as_str), new))
+        if new
+            .and_then(Value::as_str)
+            .is_some_and(|new| is_checksum_or_hashed_name_change(at, old.and_then(Value::as_str), new))
         {
             return true;
         }
-        self.differs_only_in_directives(old, new)
+        self.differs_only_in_fix_directives(old, new)
     }
 
-    fn holds_only_directives(&self, config_map: &Value) -> bool {
+    fn contains_only_fix_directives(&self, config_map: &Value) -> bool {
         let Some(files) = config_map["data"].as_object() else { return false };
-        !files.is_empty() && files.values().all(|file| self.differs_only_in_directives(None, Some(file)))
+        !files.is_empty() && files.values().all(|file| self.differs_only_in_fix_directives(None, Some(file)))
     }
 
-    fn differs_only_in_directives(&self, old: Option<&Value>, new: Option<&Value>) -> bool {
-        let old = list_words(old);
-        let mut new = list_words(new);
+    fn differs_only_in_fix_directives(&self, old: Option<&Value>, new: Option<&Value>) -> bool {
+        let old = split_config_or_command_into_words(old);
+        let mut new = split_config_or_command_into_words(new);
         // A chart's key for maxmemory may also write `maxmemory-policy noeviction`, which is the default and is
         // ignored.
-        if !old.iter().any(|word| is_name(word, POLICY))
-            && !self.directives.iter().any(|directive| directive.name == [POLICY])
-            && let Some(at) = new.windows(2).position(|pair| pair == [POLICY, DEFAULT_POLICY])
+        if !old.iter().any(|word| is_directive_name(word, EVICTION_POLICY_DIRECTIVE))
+            && !self.directives.iter().any(|directive| directive.name == [EVICTION_POLICY_DIRECTIVE])
+            && let Some(at) =
+                new.windows(2).position(|pair| pair == [EVICTION_POLICY_DIRECTIVE, DEFAULT_EVICTION_POLICY])
         {
             new.drain(at..at + 2);
         }
-        let sets_directive = self.directives.iter().any(|directive| directive.is_set_in(&new));
-        sets_directive && self.drop_directives(&old) == self.drop_directives(&new)
+        let sets_directive = self.directives.iter().any(|directive| directive.appears_with_same_value_in(&new));
+        sets_directive && self.without_fix_directives(&old) == self.without_fix_directives(&new)
     }
 
     /// Returns `words` without the directives that the fixes set, whatever values those directives have.
-    fn drop_directives<'w>(&self, words: &'w [String]) -> Vec<&'w String> {
+    fn without_fix_directives<'w>(&self, words: &'w [String]) -> Vec<&'w String> {
         let (mut kept, mut rest) = (Vec::new(), words);
         while let Some(word) = rest.first() {
-            let directive = self.directives.iter().find(|directive| directive.is_named_at(rest));
+            let directive = self.directives.iter().find(|directive| directive.is_name_at_start_of(rest));
             if directive.is_none() {
                 kept.push(word);
             }
-            rest = rest.get(directive.map_or(1, DirectiveWords::count)..).unwrap_or_default();
+            rest = rest.get(directive.map_or(1, DirectiveWords::word_count)..).unwrap_or_default();
         }
         kept
     }
@@ -318,25 +351,26 @@ struct DirectiveWords {
 }
 
 impl DirectiveWords {
-    fn count(&self) -> usize {
+    fn word_count(&self) -> usize {
         (self.name.len() + self.value.len()).max(1)
     }
 
-    fn is_named_at(&self, words: &[String]) -> bool {
-        words.len() >= self.name.len() && words.iter().zip(&self.name).all(|(word, name)| is_name(word, name))
+    fn is_name_at_start_of(&self, words: &[String]) -> bool {
+        words.len() >= self.name.len() && words.iter().zip(&self.name).all(|(word, name)| is_directive_name(word, name))
     }
 
-    fn is_set_in(&self, words: &[String]) -> bool {
-        words.windows(self.count()).any(|window| {
+    fn appears_with_same_value_in(&self, words: &[String]) -> bool {
+        words.windows(self.word_count()).any(|window| {
             let mut values = window.iter().skip(self.name.len()).zip(&self.value);
-            self.is_named_at(window) && values.all(|(written, value)| means_the_same(written, value))
+            self.is_name_at_start_of(window)
+                && values.all(|(written, value)| are_directive_values_equivalent(written, value))
         })
     }
 }
 
 /// The values of one field in the original, the edited and the intended rendering.
 #[derive(Clone, Copy)]
-struct Difference<'a> {
+struct FieldInRenderings<'a> {
     at: &'a Pointer,
     old: Option<&'a Value>,
     new: Option<&'a Value>,
@@ -345,22 +379,22 @@ struct Difference<'a> {
 
 /// Returns true if the edit puts the purpose annotation on the Pod template, while the fix intended it for the
 /// workload.
-fn annotates_pods_instead(difference: &Difference, intended: &Value) -> bool {
+fn puts_intended_purpose_on_pod_template(difference: &FieldInRenderings, intended: &Value) -> bool {
     *difference.at == Pointer::new("/spec/template/metadata/annotations").key(PURPOSE)
         && difference.new == Pointer::new("/metadata/annotations").key(PURPOSE).find(intended)
 }
 
-fn is_same_amount(first: &Value, second: &Value) -> bool {
+fn is_same_value_or_quantity(first: &Value, second: &Value) -> bool {
     let [first, second] = [first, second].map(scalar_to_string);
     !first.is_empty()
-        && (means_the_same(&first, &second)
+        && (are_directive_values_equivalent(&first, &second)
             || Quantity::parse(&first).is_ok_and(|quantity| Quantity::parse(&second) == Ok(quantity)))
 }
 
 /// Returns true if the field is a hash of other content: a checksum annotation, which may be new, or the name of a
 /// generated ConfigMap.
-fn is_derived_from_content(at: &Pointer, old: Option<&str>, new: &str) -> bool {
-    let is_digest = |text: &str| text.len() >= MIN_DIGEST && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+fn is_checksum_or_hashed_name_change(at: &Pointer, old: Option<&str>, new: &str) -> bool {
+    let is_digest = |text: &str| text.len() >= MIN_CHECKSUM_LENGTH && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if at.as_str().contains("/metadata/annotations/") {
         return old.is_none_or(is_digest) && is_digest(new);
     }
@@ -368,23 +402,24 @@ fn is_derived_from_content(at: &Pointer, old: Option<&str>, new: &str) -> bool {
         && old.and_then(strip_kustomize_hash_suffix).is_some_and(|stem| strip_kustomize_hash_suffix(new) == Some(stem))
 }
 
-fn is_name(word: &str, directive: &str) -> bool {
+fn is_directive_name(word: &str, directive: &str) -> bool {
     word.trim_start_matches('-').eq_ignore_ascii_case(directive)
 }
 
 /// Splits one item of an argument list into words. An empty item counts as a word, as in `--save ""`.
-fn list_words_of_item(item: &Value) -> Vec<String> {
-    if item == "" { vec![String::new()] } else { list_words(Some(item)) }
+fn split_argument_into_words(item: &Value) -> Vec<String> {
+    if item == "" { vec![String::new()] } else { split_config_or_command_into_words(Some(item)) }
 }
 
 /// Lists the words of a script, a configuration file or a command line, without comment lines and quotes.
-fn list_words(value: Option<&Value>) -> Vec<String> {
+fn split_config_or_command_into_words(value: Option<&Value>) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
-        Some(Value::Array(items)) => items.iter().flat_map(list_words_of_item).collect(),
+        Some(Value::Array(items)) => items.iter().flat_map(split_argument_into_words).collect(),
         Some(Value::String(text)) => {
-            let lines =
-                text.lines().filter(|line| !line.trim_start().starts_with('#') && !is_frame_of_appended_text(line));
+            let lines = text
+                .lines()
+                .filter(|line| !line.trim_start().starts_with('#') && !is_heredoc_or_echo_boilerplate(line));
             let words = lines.flat_map(str::split_whitespace).filter(|word| *word != "\\");
             words.map(|word| word.trim_matches(['"', '\'']).to_owned()).collect()
         }

@@ -3,12 +3,12 @@
 use std::fs;
 use std::io::Write as _;
 
-use super::cause::Cause;
+use super::cause::FileRefusal;
 use super::file::EditedFile;
 
 /// Writes the new bytes to a temporary file, and renames it over the original. For a symbolic link, the target is
 /// replaced and the link is kept.
-pub(super) fn replace_file(file: &EditedFile) -> Result<(), Cause> {
+pub(super) fn replace_file_atomically(file: &EditedFile) -> Result<(), FileRefusal> {
     if file.old_bytes.is_empty() && fs::symlink_metadata(&*file.name).is_err() {
         return Ok(fs::File::create_new(&*file.name)?.write_all(&file.new_bytes)?);
     }
@@ -28,7 +28,7 @@ pub(super) fn replace_file(file: &EditedFile) -> Result<(), Cause> {
     temporary.as_file().set_permissions(metadata.permissions())?;
     temporary.as_file().sync_all()?;
     if fs::read(&real_path)? != file.old_bytes {
-        return Err(Cause::ChangedMeanwhile);
+        return Err(FileRefusal::ChangedMeanwhile);
     }
-    temporary.persist(&real_path).map(drop).map_err(|error| Cause::Io(error.error))
+    temporary.persist(&real_path).map(drop).map_err(|error| FileRefusal::Io(error.error))
 }

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::measure::read_maxmemory;
+use super::measure::read_nonzero_maxmemory_bytes;
 use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::manifests::ManifestWorkload;
 use crate::redis::{Word, has_placeholder};
@@ -11,13 +11,13 @@ use crate::rules::{MAXMEMORY_POLICY, StartVariant};
 use crate::workload::{Container, Topology, Workload};
 
 /// The eviction policy of a server that sets none.
-const DEFAULT_POLICY: &str = "noeviction";
+const DEFAULT_EVICTION_POLICY: &str = "noeviction";
 
 /// Returns true if the edit changes the Pod template only by CPU values or by writing out the default eviction policy.
-pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
+pub(super) fn causes_needless_restart(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
     let mut writes_default = false;
     for (old_server, new_server) in old.workload.redis_containers().zip(new.workload.redis_containers()) {
-        let is_default = find_first_policy(old_server, new_server) == Some(DEFAULT_POLICY);
+        let is_default = find_newly_set_eviction_policy(old_server, new_server) == Some(DEFAULT_EVICTION_POLICY);
         let skipped = is_default.then_some(MAXMEMORY_POLICY);
         if list_directives(old_server, skipped) != list_directives(new_server, skipped) {
             return false;
@@ -26,21 +26,24 @@ pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> boo
     }
     let mut places = list_differing_fields(old.object(), new.object());
     places.retain(|place| place.is_within(&new.workload.template));
-    let is_minor = |place: &Pointer| is_cpu(place, old.object()) || (writes_default && may_deliver_directive(place));
+    let is_minor = |place: &Pointer| {
+        is_cpu_resource_change(place, old.object()) || (writes_default && is_field_that_may_deliver_directive(place))
+    };
     (writes_default || !places.is_empty()) && places.iter().all(is_minor)
 }
 
 /// Returns true if the edit gives a server its first eviction policy, which has no effect without a maxmemory.
-pub(super) fn gets_idle_policy(old: &Container, new: &Container) -> bool {
-    find_first_policy(old, new).is_some() && lacks_maxmemory(new)
+pub(super) fn adds_eviction_policy_without_maxmemory(old: &Container, new: &Container) -> bool {
+    find_newly_set_eviction_policy(old, new).is_some() && lacks_maxmemory(new)
 }
 
 pub(super) fn lacks_maxmemory(server: &Container) -> bool {
-    read_maxmemory(server).is_none() && server.config.as_ref().is_some_and(|config| config.maxmemory.is_known())
+    read_nonzero_maxmemory_bytes(server).is_none()
+        && server.config.as_ref().is_some_and(|config| config.maxmemory.is_known())
 }
 
 /// Returns true if `sentinel_workload` has only Sentinels, and they may monitor the servers of `server_workload`.
-pub(super) fn may_watch(sentinel_workload: &Workload, server_workload: &Workload) -> bool {
+pub(super) fn may_sentinels_monitor(sentinel_workload: &Workload, server_workload: &Workload) -> bool {
     let Some(sentinels) = &sentinel_workload.sentinels else { return false };
     if sentinel_workload.servers().next().is_some()
         || server_workload.servers().next().is_none()
@@ -62,7 +65,7 @@ pub(super) fn may_watch(sentinel_workload: &Workload, server_workload: &Workload
     server_workload.topology != Topology::Standalone || hosts.all(|host| has_placeholder(host.as_bytes()))
 }
 
-fn find_first_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str> {
+fn find_newly_set_eviction_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str> {
     if !old.config.as_ref()?.maxmemory_policy.is_unset() {
         return None;
     }
@@ -81,14 +84,14 @@ fn list_directives<'a>(redis: &'a Container, skipped_directive: Option<&str>) ->
 
 /// Returns true if the changed field is a CPU request or limit. A removed `ephemeral-storage` also counts, because a
 /// chart's resource preset loses it when explicit CPU values replace the preset.
-fn is_cpu(place: &Pointer, old_object: &Value) -> bool {
+fn is_cpu_resource_change(place: &Pointer, old_object: &Value) -> bool {
     let is_dropped_storage = place.as_str().ends_with("/ephemeral-storage") && place.find(old_object).is_some();
     place.as_str().contains("/resources/") && (place.as_str().ends_with("/cpu") || is_dropped_storage)
 }
 
 /// Returns true if adding a directive may change this field: `args`, `command`, `env`, or an annotation, which may
 /// contain a ConfigMap's checksum.
-fn may_deliver_directive(place: &Pointer) -> bool {
+fn is_field_that_may_deliver_directive(place: &Pointer) -> bool {
     let mut keys = place.segments().skip_while(|key| key != "containers" && key != "metadata");
     match keys.next().as_deref() {
         Some("containers") => matches!(keys.nth(1).as_deref(), Some("args" | "command" | "env")),
@@ -99,7 +102,7 @@ fn may_deliver_directive(place: &Pointer) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::is_needless;
+    use super::causes_needless_restart;
     use crate::manifests::ManifestSet;
 
     fn read_deployment(fields: &str) -> ManifestSet {
@@ -125,7 +128,11 @@ mod tests {
             ("args: []", "args: [--maxmemory-policy, noeviction], readinessProbe: {tcpSocket: {port: 6379}}", false),
         ] {
             let sets = [read_deployment(old), read_deployment(new)];
-            assert_eq!(is_needless(&sets[0].workloads()[0], &sets[1].workloads()[0]), expected, "{old} to {new}");
+            assert_eq!(
+                causes_needless_restart(&sets[0].workloads()[0], &sets[1].workloads()[0]),
+                expected,
+                "{old} to {new}"
+            );
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::rules::Fix;
 
 /// A finding of one workload, with the fix or suggestion that was chosen for it and is about to be applied.
 #[derive(Clone)]
-pub(super) struct Due<'a> {
+pub(super) struct PendingFileFix<'a> {
     pub(super) workload: &'a ManifestWorkload<'a>,
     /// The document of the workload, or of the operator's resource.
     pub(super) owner: DocumentId,
@@ -22,9 +22,9 @@ pub(super) struct Due<'a> {
     pub(super) chosen: Alternative,
 }
 
-impl Due<'_> {
+impl PendingFileFix<'_> {
     /// Returns a copy of `object` with the chosen edits, applied as the webhook would apply them.
-    pub(super) fn patch(&self, object: &Value) -> Option<Value> {
+    pub(super) fn apply_to_copy(&self, object: &Value) -> Option<Value> {
         let fix = Fix { edits: self.chosen.edits.clone(), ..Fix::unsafe_("") };
         let mut object = object.clone();
         patch::apply_fix(&mut object, Some(&self.workload.workload), &self.fixable.finding.clone().fix(fix)).ok()?;
@@ -33,33 +33,33 @@ impl Due<'_> {
 }
 
 /// An object after one more fix was applied to it.
-pub(super) struct Edited {
+pub(super) struct ObjectAfterFix {
     pub(super) document: DocumentId,
     pub(super) object: Arc<Value>,
     /// A replacement for the fix's description, if the edit was made in another place than that description names.
     pub(super) description: Option<String>,
 }
 
-pub(super) struct Round<'a> {
+pub(super) struct FixRound<'a> {
     pub(super) set: &'a ManifestSet,
     pub(super) policies: &'a Policies,
-    pub(super) due: &'a [Due<'a>],
+    pub(super) pending_fixes: &'a [PendingFileFix<'a>],
     /// The workloads that refer to each ConfigMap.
     config_map_readers: BTreeMap<DocumentId, Vec<&'a ManifestWorkload<'a>>>,
     /// The objects that this round has changed.
     pub(super) drafts: BTreeMap<DocumentId, Arc<Value>>,
 }
 
-impl<'a> Round<'a> {
+impl<'a> FixRound<'a> {
     pub(super) fn new(
         set: &'a ManifestSet,
         policies: &'a Policies,
         workloads: &'a [ManifestWorkload<'a>],
-        pending_fixes: &'a [Due<'a>],
+        pending_fixes: &'a [PendingFileFix<'a>],
     ) -> Self {
         let mut readers: BTreeMap<DocumentId, Vec<&ManifestWorkload>> = BTreeMap::new();
         for workload in workloads {
-            for document in config_maps(workload).filter_map(|name| set.find_id(workload, name)) {
+            for document in list_referenced_config_maps(workload).filter_map(|name| set.find_id(workload, name)) {
                 readers.entry(document).or_default().push(workload);
             }
         }
@@ -67,17 +67,17 @@ impl<'a> Round<'a> {
     }
 
     /// Returns an object as this round has changed it so far.
-    pub(super) fn object(&self, document: DocumentId) -> Option<&Arc<Value>> {
+    pub(super) fn current_object(&self, document: DocumentId) -> Option<&Arc<Value>> {
         self.drafts.get(&document).or_else(|| Some(self.set.document(document)?.value()))
     }
 
-    pub(super) fn readers(&self, config_map: DocumentId) -> &[&'a ManifestWorkload<'a>] {
+    pub(super) fn workloads_using_config_map(&self, config_map: DocumentId) -> &[&'a ManifestWorkload<'a>] {
         self.config_map_readers.get(&config_map).map_or(&[], Vec::as_slice)
     }
 }
 
 /// Lists the ConfigMaps that were read to build the workload's model.
-pub(super) fn config_maps<'w>(workload: &'w ManifestWorkload) -> impl Iterator<Item = &'w ObjectRef> {
+pub(super) fn list_referenced_config_maps<'w>(workload: &'w ManifestWorkload) -> impl Iterator<Item = &'w ObjectRef> {
     workload.workload.references.iter().filter_map(|lookup| match lookup {
         Lookup::Object(name) if name.kind == "ConfigMap" => Some(name),
         _ => None,

@@ -8,80 +8,80 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::apply::list_new_objects;
-use super::cause::Cause;
-use super::file::{Changed, EditedFile, edit_file};
+use super::apply::list_objects_created_by_edits;
+use super::cause::FileRefusal;
+use super::file::{ChangedDocument, EditedFile, write_changed_objects_into_file_text};
 use super::finding_id::FindingId;
-use super::left::Left;
-use super::next_run::NextRuns;
-use super::plan::{Applied, PlannedFixes};
-use super::replace::replace_file;
-use super::sealed::find_owner;
-use super::selection::Selection;
+use super::left::UnfixedFinding;
+use super::next_run::FollowUpRuns;
+use super::plan::{AppliedFileFix, PlannedFixes};
+use super::replace::replace_file_atomically;
+use super::sealed::find_reason_not_to_edit_file;
+use super::selection::FixSelection;
 use super::unproved_patch::UnprovedPatch;
-use super::unwritten::Unwritten;
-use super::waiting::Waiting;
-use super::withheld::Withheld;
+use super::unwritten::UnwrittenReleaseFixes;
+use super::waiting::ServerAwaitingLimit;
+use super::withheld::WithheldRiskyFix;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
 
 /// The result of fixing a set of manifests.
 #[derive(Default)]
-pub(crate) struct Outcome {
+pub(crate) struct FixRunOutcome {
     /// The edited files, sorted by name.
     pub(crate) files: Vec<EditedFile>,
     /// The applied fixes, in the order of their workloads.
-    pub(crate) applied: Vec<Applied>,
+    pub(crate) applied: Vec<AppliedFileFix>,
     /// The fixes of rendered charts and overlays that were not written to any file, so the user must make them.
-    pub(crate) by_hand: Vec<Applied>,
+    pub(crate) manual_fixes: Vec<AppliedFileFix>,
     /// The unwritten fixes of objects that Flux or Argo CD may patch. The fixes' values don't account for those
     /// patches.
-    pub(crate) patched: Vec<Applied>,
+    pub(crate) fixes_under_deployer_patches: Vec<AppliedFileFix>,
     /// The unverified Kustomize patches that the user can paste to make the overlay fixes in `manual_fixes`.
     pub(crate) unproved_patches: Vec<UnprovedPatch>,
     /// The fixes that were dropped because their file can't be edited.
-    pub(crate) in_refused: Vec<Applied>,
+    pub(crate) fixes_in_refused_files: Vec<AppliedFileFix>,
     /// The errors for files that can't be edited, and for fixes that have no effect.
     pub(crate) refused: Vec<Diagnostic>,
     /// The number of fixes that are skipped only because they are Unsafe.
-    pub(crate) unsafe_left: usize,
+    pub(crate) skipped_unsafe_count: usize,
     /// One message for each fix that would exceed a ResourceQuota.
     pub(crate) over_quota: Vec<String>,
     /// The edits of Helm releases that could not be verified or written.
-    pub(crate) unwritten: Vec<Unwritten>,
+    pub(crate) unwritten: Vec<UnwrittenReleaseFixes>,
     /// The fixes that must not be recommended, each with its workload's file. They are withheld, or rest on a chart's
     /// default size while the chart ignores the user's own size.
-    pub(super) unfounded: Vec<(Arc<str>, FindingId)>,
+    pub(super) unrecommended_fixes: Vec<(Arc<str>, FindingId)>,
     /// The fixes that are too risky to write into a file.
-    pub(crate) withheld: Vec<Withheld>,
+    pub(crate) withheld: Vec<WithheldRiskyFix>,
     /// The bytes that the fixes add to the memory requests of all replicas.
     pub(crate) added_memory: u64,
     /// The servers that can't be fixed until the user chooses a memory limit.
-    pub(crate) waiting: Vec<Waiting>,
+    pub(crate) waiting: Vec<ServerAwaitingLimit>,
     /// The findings that still fail `check` after `--suggested`.
-    pub(crate) left: Vec<Left>,
+    pub(crate) unfixed: Vec<UnfixedFinding>,
     /// The follow-up `fix` commands that write the withheld fixes, and the fixes that need a memory size.
-    pub(crate) next_runs: NextRuns,
+    pub(crate) next_runs: FollowUpRuns,
     /// The common start of the follow-up commands: the program, and the paths and options of this run.
     pub(crate) command: String,
     /// True if some input that may contain Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }
 
-impl Outcome {
+impl FixRunOutcome {
     pub(super) fn append(&mut self, other: Self) {
         self.files.extend(other.files);
         self.applied.extend(other.applied);
-        self.by_hand.extend(other.by_hand);
-        self.patched.extend(other.patched);
+        self.manual_fixes.extend(other.manual_fixes);
+        self.fixes_under_deployer_patches.extend(other.fixes_under_deployer_patches);
         self.unproved_patches.extend(other.unproved_patches);
-        self.in_refused.extend(other.in_refused);
+        self.fixes_in_refused_files.extend(other.fixes_in_refused_files);
         self.refused.extend(other.refused);
-        self.unsafe_left += other.unsafe_left;
+        self.skipped_unsafe_count += other.skipped_unsafe_count;
         self.over_quota.extend(other.over_quota);
         self.withheld.extend(other.withheld);
-        self.next_runs.append(other.next_runs);
+        self.next_runs.merge(other.next_runs);
         self.added_memory = self.added_memory.saturating_add(other.added_memory);
         self.is_partial |= other.is_partial;
     }
@@ -89,12 +89,12 @@ impl Outcome {
     /// Writes the edited files to disk. A file that can't be replaced is reported as an error, and its fixes are
     /// dropped.
     pub(crate) fn write_files(&mut self) {
-        let results = map_in_parallel(&self.files, replace_file);
+        let results = map_in_parallel(&self.files, replace_file_atomically);
         for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
             match result {
                 Ok(()) => self.files.push(file),
                 Err(cause) => {
-                    self.refused.push(cause.refuse(&file.name));
+                    self.refused.push(cause.to_diagnostic(&file.name));
                     self.applied.retain(|applied| applied.changed_file != file.name);
                 }
             }
@@ -107,63 +107,72 @@ impl Outcome {
 pub(crate) fn fix_manifests(
     set: &mut ManifestSet,
     policies: &Policies,
-    selection: &Selection,
+    selection: &FixSelection,
     stdin: &[u8],
-) -> Outcome {
+) -> FixRunOutcome {
     let (mut plan, mut refused, mut in_refused) = (PlannedFixes::default(), Vec::new(), Vec::new());
     let files = loop {
-        plan.run(set, policies, selection);
-        let (files, errors) = edit_files(set, &plan, selection, stdin);
+        plan.apply_harmless_fixes(set, policies, selection);
+        let (files, errors) = compute_edited_files(set, &plan, selection, stdin);
         if errors.is_empty() {
             break files;
         }
-        plan.locked.extend(errors.iter().filter_map(|error| error.file.clone()));
+        plan.locked_files.extend(errors.iter().filter_map(|error| error.file.clone()));
         refused.extend(errors);
         for applied in std::mem::take(&mut plan.applied).into_values() {
-            if plan.locked.contains(&applied.file) || plan.locked.contains(&applied.changed_file) {
+            if plan.locked_files.contains(&applied.file) || plan.locked_files.contains(&applied.changed_file) {
                 in_refused.push(applied);
             }
         }
     };
     // A fix that needs a ConfigMap is not reported as ineffective: without a ConfigMap, the policy leaves it to the
     // user.
-    for ((_, rule, _), fix) in plan.useless.iter().filter(|(_, fix)| !fix.chosen.needs_config_map) {
-        let cause = Cause::NoEffect { workload: fix.fixable.finding.workload.clone().into(), rule: rule.clone() };
-        refused.push(cause.refuse(&fix.file));
+    for ((_, rule, _), fix) in plan.ineffective.iter().filter(|(_, fix)| !fix.chosen.needs_config_map) {
+        let cause = FileRefusal::NoEffect { workload: fix.fixable.finding.workload.clone().into(), rule: rule.clone() };
+        refused.push(cause.to_diagnostic(&fix.file));
     }
-    plan.add_effects(set, policies, selection);
-    let next_runs = plan.plan_next_runs(set, policies, selection);
-    let PlannedFixes { applied, unsafe_left, over_quota, withheld, unfixed: left, added_memory, .. } = plan;
+    plan.record_rollout_effects(set, policies, selection);
+    let next_runs = plan.plan_follow_up_runs(set, policies, selection);
+    let PlannedFixes {
+        applied,
+        skipped_unsafe_count: unsafe_left,
+        over_quota,
+        withheld,
+        unfixed: left,
+        added_memory,
+        ..
+    } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
-    Outcome {
+    FixRunOutcome {
         files,
         applied,
-        in_refused,
+        fixes_in_refused_files: in_refused,
         refused,
-        unsafe_left,
+        skipped_unsafe_count: unsafe_left,
         over_quota,
         withheld,
         added_memory,
-        left,
+        unfixed: left,
         next_runs,
         is_partial,
-        ..Outcome::default()
+        ..FixRunOutcome::default()
     }
 }
 
-fn edit_files(
+fn compute_edited_files(
     set: &ManifestSet,
     plan: &PlannedFixes,
-    selection: &Selection,
+    selection: &FixSelection,
     stdin: &[u8],
 ) -> (Vec<EditedFile>, Vec<Diagnostic>) {
-    let mut by_file: BTreeMap<&Arc<str>, Vec<Changed>> = BTreeMap::new();
+    let mut by_file: BTreeMap<&Arc<str>, Vec<ChangedDocument>> = BTreeMap::new();
     for (id, old) in &plan.originals {
         let fixes = plan.applied.range((*id, String::new(), String::new())..).take_while(|(key, _)| key.0 == *id);
-        let added: Vec<_> = fixes.flat_map(|(_, applied)| list_new_objects(&applied.chosen.edits)).collect();
+        let added: Vec<_> =
+            fixes.flat_map(|(_, applied)| list_objects_created_by_edits(&applied.chosen.edits)).collect();
         if let Some(document) = set.document(*id).filter(|document| document.value() != old || !added.is_empty()) {
-            by_file.entry(&document.file).or_default().push(Changed { old, document, added });
+            by_file.entry(&document.file).or_default().push(ChangedDocument { old, document, added });
         }
     }
     let by_file: Vec<_> = by_file.into_iter().collect();
@@ -171,12 +180,12 @@ fn edit_files(
         let (real_path, bytes) = if ***name == *STDIN {
             (PathBuf::new(), stdin.to_vec())
         } else {
-            read_again(name).map_err(|cause| cause.refuse(name))?
+            read_canonical_path_and_bytes(name).map_err(|cause| cause.to_diagnostic(name))?
         };
-        let file = edit_file(name, bytes, changed)?;
-        let overlay = selection.bases.get(&real_path).cloned().map(Cause::UnnamedOverlay);
-        match find_owner(name, &real_path, &file.old_text).or(overlay) {
-            Some(cause) => Err(Box::new(cause.refuse(name))),
+        let file = write_changed_objects_into_file_text(name, bytes, changed)?;
+        let overlay = selection.files_of_other_overlays.get(&real_path).cloned().map(FileRefusal::UnnamedOverlay);
+        match find_reason_not_to_edit_file(name, &real_path, &file.old_text).or(overlay) {
+            Some(cause) => Err(Box::new(cause.to_diagnostic(name))),
             None => Ok((real_path, file)),
         }
     });
@@ -190,8 +199,8 @@ fn edit_files(
                 None => files.push(file),
                 Some(same) if same.new_bytes == file.new_bytes => {}
                 Some(same) => {
-                    let cause = Cause::TwoNames(Arc::clone(&same.name), Arc::clone(&file.name));
-                    errors.extend([cause.refuse(&same.name), cause.refuse(&file.name)]);
+                    let cause = FileRefusal::TwoNames(Arc::clone(&same.name), Arc::clone(&file.name));
+                    errors.extend([cause.to_diagnostic(&same.name), cause.to_diagnostic(&file.name)]);
                 }
             },
         }
@@ -200,10 +209,10 @@ fn edit_files(
 }
 
 /// Returns a file's canonical path and its bytes. Fails for a file that is not regular, and for a Helm template.
-fn read_again(file_name: &str) -> Result<(PathBuf, Vec<u8>), Cause> {
+fn read_canonical_path_and_bytes(file_name: &str) -> Result<(PathBuf, Vec<u8>), FileRefusal> {
     let path = Path::new(file_name);
     if path.exists() && !path.is_file() {
-        return Err(Cause::NotRegular);
+        return Err(FileRefusal::NotRegular);
     }
     let real_path = fs::canonicalize(path)?;
     let bytes = read_file(path)?;
@@ -211,7 +220,7 @@ fn read_again(file_name: &str) -> Result<(PathBuf, Vec<u8>), Cause> {
         .ancestors()
         .any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file())
     {
-        return Err(Cause::Template);
+        return Err(FileRefusal::Template);
     }
     Ok((real_path, bytes))
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::growth::LargeStep;
-use super::round::Due;
-use super::withheld::{Risk, may_lose_snapshots, relies_on_newer_release};
+use super::growth::LargeMemoryChange;
+use super::round::PendingFileFix;
+use super::withheld::{FileFixRisk, disables_snapshots_in_shared_source, relies_on_unknown_redis_release};
 use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
@@ -14,7 +14,7 @@ use crate::rules::{Applicability, Finding};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Suggestions {
+pub(crate) struct SuggestionOptions {
     /// The threshold that decides which findings fail `check`, and so get a suggestion.
     pub(crate) gate: Gate,
     /// True if nothing is deployed yet (`--new`), so that the precautions of suggestions don't apply.
@@ -24,86 +24,90 @@ pub(crate) struct Suggestions {
 /// The options of a `fix` run that select the fixes to apply.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(crate) struct Selection {
+pub(crate) struct FixSelection {
     /// The ids of the rules to fix; empty for all rules.
     pub(crate) rules: Vec<String>,
     /// The workloads to fix, as formatted by [`format_workload_argument`]; empty for all workloads.
     pub(crate) workloads: BTreeSet<String>,
     /// The pairs of workload and rule whose manual precautions count as done, so that their fixes are not withheld.
-    pub(crate) released: BTreeSet<(ObjectRef, String)>,
+    pub(crate) precautions_done: BTreeSet<(ObjectRef, String)>,
     /// True for standard input under an older ruleset. Only the changes that version 0.6 withheld are withheld then,
     /// because the others may already be deployed.
-    pub(crate) holds_as_in_0_6: bool,
+    pub(crate) withholds_as_in_0_6: bool,
     pub(crate) allows_unsafe: bool,
-    pub(crate) suggestions: Option<Suggestions>,
+    pub(crate) suggestions: Option<SuggestionOptions>,
     /// The memory limit from `--memory`, in bytes.
     pub(crate) memory: Option<u64>,
     /// False if standard input is fixed. Helm pipes a release through `fix -` at every upgrade, so omitting an earlier
     /// fix would restart its Pods.
     pub(crate) edits_files: bool,
     /// True if the fixes are only counted, so their effects need not be computed.
-    pub(crate) is_counted: bool,
+    pub(crate) only_counts_fixes: bool,
     /// The objects whose own findings are not fixed.
     pub(crate) skipped: BTreeSet<DocumentId>,
     /// The files that an overlay outside this run reads and may patch with other sizes: canonical path to overlay name.
-    pub(crate) bases: BTreeMap<PathBuf, String>,
+    pub(crate) files_of_other_overlays: BTreeMap<PathBuf, String>,
 }
 
 /// Formats a workload as `--workload` takes it: `namespace/name`, or only the name.
-pub(crate) fn name_workload(workload: &ObjectRef) -> String {
+pub(crate) fn format_workload_argument(workload: &ObjectRef) -> String {
     match workload.namespace.as_str() {
         "" => workload.name.clone(),
         namespace => format!("{namespace}/{}", workload.name),
     }
 }
 
-impl Selection {
+impl FixSelection {
     /// Returns true if the user passed `--new` to state that nothing is deployed yet.
-    pub(super) fn is_new(&self) -> bool {
+    pub(super) fn assumes_nothing_is_deployed(&self) -> bool {
         self.suggestions.is_some_and(|suggestions| suggestions.is_new)
     }
 
     /// Returns true if changes that would harm a running server are withheld.
-    pub(super) fn protects(&self) -> bool {
-        self.suggestions.is_some() && !self.is_new()
+    pub(super) fn protects_running_servers(&self) -> bool {
+        self.suggestions.is_some() && !self.assumes_nothing_is_deployed()
     }
 
     /// Returns true if the output describes the effect of applying the fixes. Without `--suggested`, standard input
     /// gets no prediction, since it may already have been deployed with these fixes.
-    pub(super) fn predicts(&self) -> bool {
+    pub(super) fn should_predict_effects(&self) -> bool {
         // `--new --rule` is the follow-up command after a manual precaution, so the server may be running.
-        let may_run = !self.is_new() || !self.rules.is_empty();
-        !self.is_counted && (self.protects() || (self.edits_files && may_run))
+        let may_run = !self.assumes_nothing_is_deployed() || !self.rules.is_empty();
+        !self.only_counts_fixes && (self.protects_running_servers() || (self.edits_files && may_run))
     }
 
     /// Returns true under `--suggested` for a finding that fails `check`.
-    pub(super) fn fails(&self, DetailedFinding { judged, fail_adjustments: weight, .. }: &DetailedFinding) -> bool {
-        let fails =
-            |suggestions: Suggestions| suggestions.gate.fails_weighed(judged.finding.severity, judged.action, *weight);
+    pub(super) fn finding_fails_check(
+        &self,
+        DetailedFinding { judged, fail_adjustments: weight, .. }: &DetailedFinding,
+    ) -> bool {
+        let fails = |suggestions: SuggestionOptions| {
+            suggestions.gate.fails_run_with_adjustments(judged.finding.severity, judged.action, *weight)
+        };
         judged.suppressed_by.is_none() && self.suggestions.is_some_and(fails)
     }
 
     /// Returns the lowest trust level to look at. Unsafe fixes are always included, so that the skipped ones can be
     /// counted.
-    pub(super) fn least_trust(&self) -> FixTrust {
+    pub(super) fn lowest_trust_to_consider(&self) -> FixTrust {
         if self.suggestions.is_some() { FixTrust::Conditional } else { FixTrust::Unsafe }
     }
 
-    pub(super) fn has_rule(&self, finding: &Finding) -> bool {
+    pub(super) fn includes_rule_of(&self, finding: &Finding) -> bool {
         self.rules.is_empty() || self.rules.iter().any(|id| finding.rule == **id)
     }
 
-    pub(super) fn includes(&self, finding: &Finding) -> bool {
-        self.has_rule(finding)
-            && (self.workloads.is_empty() || self.workloads.contains(&name_workload(&finding.workload)))
+    pub(super) fn includes_finding(&self, finding: &Finding) -> bool {
+        self.includes_rule_of(finding)
+            && (self.workloads.is_empty() || self.workloads.contains(&format_workload_argument(&finding.workload)))
     }
 
-    pub(super) fn is_released(&self, finding: &Finding) -> bool {
-        self.released.contains(&(finding.workload.clone(), finding.rule.to_string()))
+    pub(super) fn are_precautions_done_for(&self, finding: &Finding) -> bool {
+        self.precautions_done.contains(&(finding.workload.clone(), finding.rule.to_string()))
     }
 
     /// Returns true if the finding should get a suggestion, because it fails `check`.
-    pub(super) fn wants_suggestion(&self, fixable: &FixableFinding) -> bool {
+    pub(super) fn should_apply_suggestion_for(&self, fixable: &FixableFinding) -> bool {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
             (Some(Gate::Severity(severity)), Some(_)) => fixable.finding.severity >= severity,
             (Some(Gate::Action(least)), Some(action)) => action >= least,
@@ -111,7 +115,7 @@ impl Selection {
         }
     }
 
-    pub(super) fn trusts(&self, alternative: &Alternative) -> bool {
+    pub(super) fn accepts_trust_level_of(&self, alternative: &Alternative) -> bool {
         match alternative.trust {
             FixTrust::Safe => true,
             FixTrust::Unsafe => self.allows_unsafe,
@@ -125,33 +129,42 @@ impl Selection {
     /// Returns the finding's first suggestion if it is trusted. Later suggestions are meant for other kinds of servers.
     pub(super) fn choose_suggestion<'f>(&self, fixable: &'f FixableFinding) -> Option<&'f Alternative> {
         let first = fixable.suggestions().next()?;
-        let is_released = first.trust == FixTrust::Suggested && self.is_released(&fixable.finding);
-        (is_released || self.trusts(first)).then_some(first)
+        let is_released = first.trust == FixTrust::Suggested && self.are_precautions_done_for(&fixable.finding);
+        (is_released || self.accepts_trust_level_of(first)).then_some(first)
     }
 
     /// Returns the reason to withhold a fix although its trust level is accepted; `None` if it can be written.
-    pub(super) fn find_risk(&self, pending: &Due) -> Option<Risk> {
+    pub(super) fn find_reason_to_withhold(&self, pending: &PendingFileFix) -> Option<FileFixRisk> {
         if !self.edits_files {
-            return relies_on_newer_release(pending).then_some(Risk::NewerDirective);
+            return relies_on_unknown_redis_release(pending).then_some(FileFixRisk::NewerDirective);
         }
-        if may_lose_snapshots(pending) {
-            return Some(Risk::LostSnapshots);
+        if disables_snapshots_in_shared_source(pending) {
+            return Some(FileFixRisk::LostSnapshots);
         }
         if self.allows_unsafe {
             return None;
         }
-        LargeStep::find(pending, self.memory).map(Risk::LargeStep)
+        LargeMemoryChange::detect_in_fix(pending, self.memory).map(FileFixRisk::LargeStep)
     }
 
     /// Returns `Safe` if a plain `fix` tries the finding's fix, `Unsafe` if it needs `--unsafe`, and `None` if it is
     /// never tried.
-    pub(crate) fn grade(&self, workload: &ManifestWorkload, fixable: &FixableFinding) -> Option<Applicability> {
+    pub(crate) fn classify_fix_as_safe_or_unsafe(
+        &self,
+        workload: &ManifestWorkload,
+        fixable: &FixableFinding,
+    ) -> Option<Applicability> {
         let fix = fixable.automatic_fix().filter(|fix| fix.capacity_shortage.is_none())?;
         let owner = workload.set().find_id(workload, workload.name())?;
-        match self.find_risk(&Due { workload, owner, fixable: fixable.clone(), chosen: fix.clone() }) {
+        match self.find_reason_to_withhold(&PendingFileFix {
+            workload,
+            owner,
+            fixable: fixable.clone(),
+            chosen: fix.clone(),
+        }) {
             None if fix.trust == FixTrust::Safe => Some(Applicability::Safe),
-            None | Some(Risk::LargeStep(_)) => Some(Applicability::Unsafe),
-            Some(Risk::LostSnapshots | Risk::NewerDirective) => None,
+            None | Some(FileFixRisk::LargeStep(_)) => Some(Applicability::Unsafe),
+            Some(FileFixRisk::LostSnapshots | FileFixRisk::NewerDirective) => None,
         }
     }
 }
@@ -173,14 +186,15 @@ mod tests {
         set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
     }
 
-    fn suggested_selection(gate: Gate, is_new: bool) -> Selection {
-        Selection { suggestions: Some(Suggestions { gate, is_new }), ..Selection::default() }
+    fn suggested_selection(gate: Gate, is_new: bool) -> FixSelection {
+        FixSelection { suggestions: Some(SuggestionOptions { gate, is_new }), ..FixSelection::default() }
     }
 
     #[test]
     fn each_option_adds_one_level_of_trust() {
-        let unsafe_ = Selection { allows_unsafe: true, ..Selection::default() };
-        let selections = [Selection::default(), unsafe_, suggested_selection(Gate::Severity(Severity::Medium), true)];
+        let unsafe_ = FixSelection { allows_unsafe: true, ..FixSelection::default() };
+        let selections =
+            [FixSelection::default(), unsafe_, suggested_selection(Gate::Severity(Severity::Medium), true)];
         for (trust, expected) in [
             (FixTrust::Safe, [true, true, true]),
             (FixTrust::Unsafe, [false, true, false]),
@@ -188,7 +202,11 @@ mod tests {
             (FixTrust::Conditional, [false, false, false]),
         ] {
             let alternative = Alternative { trust, ..Alternative::default() };
-            assert_eq!(selections.each_ref().map(|selection| selection.trusts(&alternative)), expected, "{trust:?}");
+            assert_eq!(
+                selections.each_ref().map(|selection| selection.accepts_trust_level_of(&alternative)),
+                expected,
+                "{trust:?}"
+            );
         }
     }
 
@@ -240,11 +258,12 @@ mod tests {
             (Gate::Action(Action::Warn), true),
             (Gate::Action(Action::Deny), false),
         ] {
-            assert_eq!(suggested_selection(gate, false).wants_suggestion(&fixable), expected, "{gate:?}");
+            assert_eq!(suggested_selection(gate, false).should_apply_suggestion_for(&fixable), expected, "{gate:?}");
             assert!(
-                !suggested_selection(gate, false).wants_suggestion(&FixableFinding { action: None, ..fixable.clone() })
+                !suggested_selection(gate, false)
+                    .should_apply_suggestion_for(&FixableFinding { action: None, ..fixable.clone() })
             );
         }
-        assert!(!Selection::default().wants_suggestion(&fixable));
+        assert!(!FixSelection::default().should_apply_suggestion_for(&fixable));
     }
 }

@@ -6,17 +6,17 @@ use std::io;
 
 use anstyle::Style;
 
-use super::danger::Effect;
-use super::left::{write_left, write_left_once};
-use super::measure::Measure;
-use super::plan::Applied;
-use super::run::Outcome;
-use super::waiting::Waiting;
-use super::withheld::{Risk, Withheld};
+use super::danger::RolloutEffect;
+use super::left::{write_unfixed_by_workload, write_unfixed_grouped_by_advice};
+use super::measure::MemoryUsageCheck;
+use super::plan::AppliedFileFix;
+use super::run::FixRunOutcome;
+use super::waiting::ServerAwaitingLimit;
+use super::withheld::{FileFixRisk, WithheldRiskyFix};
 use crate::engine::FixTrust;
 use crate::kubernetes::to_printable_line;
 use crate::patch::stages::stage_of_finding;
-use crate::report::{Page, counted};
+use crate::report::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
 use crate::rules::{Edit, FixSideEffect, MAXMEMORY_POLICY, Stage};
 
@@ -24,83 +24,101 @@ const BOLD: Style = Style::new().bold();
 
 /// Selects between "Fixed" for fixes that were written and "Would fix" for a dry run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tense {
+pub(crate) enum SummaryTense {
     Fixed,
     WouldFix,
 }
 
 /// Writes each fix under the name of its workload, and then the totals.
-pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { applied, by_hand, patched, fixes_in_refused_files: in_refused, over_quota, .. } = outcome;
-    for fixes in applied.chunk_by(is_of_one_workload) {
-        write_workload(page, fixes, "")?;
+pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+    let FixRunOutcome {
+        applied,
+        manual_fixes: by_hand,
+        fixes_under_deployer_patches: patched,
+        fixes_in_refused_files: in_refused,
+        over_quota,
+        ..
+    } = outcome;
+    for fixes in applied.chunk_by(belong_to_same_workload) {
+        write_workload_fixes(page, fixes, "")?;
     }
-    for fixes in in_refused.chunk_by(is_of_one_workload) {
-        write_workload(page, fixes, "not fixed: in ")?;
+    for fixes in in_refused.chunk_by(belong_to_same_workload) {
+        write_workload_fixes(page, fixes, "not fixed: in ")?;
     }
-    for fixes in by_hand.chunk_by(is_of_one_workload) {
-        write_workload(page, fixes, "not fixed: rendered from ")?;
+    for fixes in by_hand.chunk_by(belong_to_same_workload) {
+        write_workload_fixes(page, fixes, "not fixed: rendered from ")?;
     }
-    outcome.unproved_patches.iter().try_for_each(|patch| patch.write(page))?;
-    for fixes in patched.chunk_by(is_of_one_workload) {
-        write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
+    outcome.unproved_patches.iter().try_for_each(|patch| patch.write_for_pasting(page))?;
+    for fixes in patched.chunk_by(belong_to_same_workload) {
+        write_workload_fixes(page, fixes, "not fixed: patched at deployment, from ")?;
     }
-    outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
-    write_withheld(page, &outcome.withheld)?;
-    outcome.waiting.iter().try_for_each(|server| write_waiting(page, server))?;
-    over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
+    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))?;
+    write_withheld_fixes(page, &outcome.withheld)?;
+    outcome.waiting.iter().try_for_each(|server| write_server_awaiting_limit(page, server))?;
+    over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
     write_totals(page, outcome, tense)?;
-    write_left(page, &outcome.left)?;
-    outcome.next_runs.write(page, &outcome.command)
+    write_unfixed_by_workload(page, &outcome.unfixed)?;
+    outcome.next_runs.print_commands(page, &outcome.command)
 }
 
 /// Writes two lines for each workload, with the most serious effect first. Then writes the totals, and the withheld and
 /// unfixed findings.
-pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { applied, by_hand, patched, fixes_in_refused_files: in_refused, .. } = outcome;
+pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+    let FixRunOutcome {
+        applied,
+        manual_fixes: by_hand,
+        fixes_under_deployer_patches: patched,
+        fixes_in_refused_files: in_refused,
+        ..
+    } = outcome;
     let lists = [(applied, "fixes"), (in_refused, "not fixed:"), (by_hand, "not fixed:"), (patched, "not fixed:")];
     for (list, label) in lists {
-        let mut workloads: Vec<&[Applied]> = list.chunk_by(is_of_one_workload).collect();
-        workloads.sort_by_key(|fixes| Reverse(find_effect(fixes)));
+        let mut workloads: Vec<&[AppliedFileFix]> = list.chunk_by(belong_to_same_workload).collect();
+        workloads.sort_by_key(|fixes| Reverse(find_most_serious_effect(fixes)));
         for fixes in workloads {
-            let Some(Applied { fixable, file, .. }) = fixes.first() else { continue };
-            let effect =
-                find_effect(fixes).map_or(String::new(), |effect| format!(": applying this {}", effect.description));
-            page.wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
+            let Some(AppliedFileFix { fixable, file, .. }) = fixes.first() else { continue };
+            let effect = find_most_serious_effect(fixes)
+                .map_or(String::new(), |effect| format!(": applying this {}", effect.description));
+            page.write_wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
             let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.finding.rule.as_str()).collect();
-            page.wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
-            write_measures(page, fixes)?;
+            page.write_wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
+            write_memory_measurement_instructions(page, fixes)?;
         }
     }
     let has_changes = lists.iter().any(|(list, _)| !list.is_empty());
     if has_changes {
         writeln!(page.out)?;
     }
-    outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
-    outcome.waiting.iter().filter(|server| server.refuses_size).try_for_each(|server| write_waiting(page, server))?;
-    outcome.over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
+    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))?;
+    outcome
+        .waiting
+        .iter()
+        .filter(|server| server.ignores_memory_option)
+        .try_for_each(|server| write_server_awaiting_limit(page, server))?;
+    outcome.over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
     write_totals(page, outcome, tense)?;
-    if has_changes || !outcome.left.is_empty() {
-        page.wrapped(
+    if has_changes || !outcome.unfixed.is_empty() {
+        page.write_wrapped(
             "--details shows costs, and the lines for decisions. If nothing is deployed, --new holds nothing back.",
             0,
         )?;
     }
-    write_left_once(page, &outcome.left)?;
-    outcome.next_runs.write(page, &outcome.command)
+    write_unfixed_grouped_by_advice(page, &outcome.unfixed)?;
+    outcome.next_runs.print_commands(page, &outcome.command)
 }
 
-fn find_effect(fixes: &[Applied]) -> Option<&Effect> {
+fn find_most_serious_effect(fixes: &[AppliedFileFix]) -> Option<&RolloutEffect> {
     fixes.iter().filter_map(|applied| applied.effect.as_ref()).max()
 }
 
 /// Writes, for each new memory limit or maxmemory in `fixes`, how to check that the running server's data fits.
-fn write_measures(page: &mut Page<'_>, fixes: &[Applied]) -> io::Result<()> {
-    let measures: BTreeSet<&Measure> = fixes.iter().filter_map(|fix| fix.effect.as_ref()?.measure.as_ref()).collect();
-    measures.into_iter().try_for_each(|measure| measure.write_after_edit(page))
+fn write_memory_measurement_instructions(page: &mut Page<'_>, fixes: &[AppliedFileFix]) -> io::Result<()> {
+    let measures: BTreeSet<&MemoryUsageCheck> =
+        fixes.iter().filter_map(|fix| fix.effect.as_ref()?.memory_check.as_ref()).collect();
+    measures.into_iter().try_for_each(|measure| measure.print_for_written_edit(page))
 }
 
-fn sets_ceiling(applied: &Applied) -> bool {
+fn sets_memory_limit_or_maxmemory(applied: &AppliedFileFix) -> bool {
     stage_of_finding(&applied.fixable.finding) == Some(Stage::Limit)
         || applied
             .chosen
@@ -109,11 +127,11 @@ fn sets_ceiling(applied: &Applied) -> bool {
             .any(|edit| matches!(edit, Edit::Directive { name, .. } if name == size::MAXMEMORY))
 }
 
-fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome {
+fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+    let FixRunOutcome {
         files,
         applied,
-        by_hand,
+        manual_fixes: by_hand,
         fixes_under_deployer_patches: patched,
         refused,
         skipped_unsafe_count: unsafe_left,
@@ -121,50 +139,54 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
         is_partial,
         ..
     } = outcome;
-    let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
+    let verb = if tense == SummaryTense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
         (0, 0)
             if !is_partial
                 && outcome.waiting.is_empty()
                 && outcome.withheld.is_empty()
                 && outcome.unwritten.is_empty()
-                && outcome.left.is_empty() =>
+                && outcome.unfixed.is_empty() =>
         {
             "Nothing to fix.".to_owned()
         }
         (0, _) => "Nothing was fixed.".to_owned(),
-        (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
+        (fixes, _) => format!(
+            "{verb} {} in {}.",
+            format_count_with_noun(fixes, "finding"),
+            format_count_with_noun(files.len(), "file")
+        ),
     };
-    let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, Risk::LargeStep(_))).count();
+    let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, FileFixRisk::LargeStep(_))).count();
     let more = match unsafe_left + large_steps {
         0 => String::new(),
         count => format!(" --unsafe would fix {count} more."),
     };
-    page.wrapped(&format!("{total}{more}"), 0)?;
-    let awaiting_size = outcome.waiting.iter().filter(|server| server.obstacle.is_none());
+    page.write_wrapped(&format!("{total}{more}"), 0)?;
+    let awaiting_size = outcome.waiting.iter().filter(|server| server.blocker.is_none());
     let findings: usize = awaiting_size.map(|server| server.rules.len()).sum();
     if findings > 0 {
-        let (count, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
+        let (count, verb) = (format_count_with_noun(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
         let advice =
             "give one, as in `--memory 1Gi`. `plimsoll size --data 300mb` computes it from the size of the data";
-        page.wrapped(&format!("{count} {verb} for a memory limit: {advice}."), 0)?;
+        page.write_wrapped(&format!("{count} {verb} for a memory limit: {advice}."), 0)?;
     }
     if !by_hand.is_empty() {
-        let count = counted(by_hand.len(), "finding");
+        let count = format_count_with_noun(by_hand.len(), "finding");
         let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
-        page.wrapped(&format!("Charts and overlays have {count} left to fix: {advice}."), 0)?;
+        page.write_wrapped(&format!("Charts and overlays have {count} left to fix: {advice}."), 0)?;
     }
     if !patched.is_empty() {
-        let count = counted(patched.len(), "finding");
+        let count = format_count_with_noun(patched.len(), "finding");
         let advice = "the values above ignore those patches, so adjust them first";
-        page.wrapped(
+        page.write_wrapped(
             &format!("Objects that Flux or Argo CD may patch have {count} left to fix by hand: {advice}."),
             0,
         )?;
     }
     // The general warning is only needed if a fix has no predicted effect, which would come with its own instructions.
-    if applied.iter().any(|fix| fix.effect.is_none() && sets_ceiling(fix)) {
-        page.wrapped(
+    if applied.iter().any(|fix| fix.effect.is_none() && sets_memory_limit_or_maxmemory(fix)) {
+        page.write_wrapped(
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
         )?;
@@ -175,69 +197,69 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
     write_added_memory_requests(page, outcome, tense)
 }
 
-fn write_added_memory_requests(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let verb = if tense == Tense::Fixed { "adds" } else { "would add" };
+fn write_added_memory_requests(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+    let verb = if tense == SummaryTense::Fixed { "adds" } else { "would add" };
     if outcome.applied.is_empty() || outcome.added_memory == 0 {
-        return page.wrapped(&format!("This run {verb} no memory requests."), 0);
+        return page.write_wrapped(&format!("This run {verb} no memory requests."), 0);
     }
     let added = size::format_mi_rounded_up(outcome.added_memory);
-    page.wrapped(&format!("This run {verb} {added} of memory requests, over all replicas."), 0)
+    page.write_wrapped(&format!("This run {verb} {added} of memory requests, over all replicas."), 0)
 }
 
-fn write_withheld(page: &mut Page<'_>, withheld: &[Withheld]) -> io::Result<()> {
-    for Withheld { workload, file, rule, subject, risk } in withheld {
+fn write_withheld_fixes(page: &mut Page<'_>, withheld: &[WithheldRiskyFix]) -> io::Result<()> {
+    for WithheldRiskyFix { workload, file, rule, subject, risk } in withheld {
         let workload = to_printable_line(&workload.to_string());
         writeln!(page.out, "{BOLD}{workload}{BOLD:#}  left to you, in {}", to_printable_line(file))?;
-        page.wrapped(&format!("{rule} ({subject})"), 2)?;
-        page.wrapped(&risk.to_string(), 4)?;
+        page.write_wrapped(&format!("{rule} ({subject})"), 2)?;
+        page.write_wrapped(&risk.to_string(), 4)?;
         writeln!(page.out)?;
     }
     Ok(())
 }
 
-fn write_waiting(page: &mut Page<'_>, waiting: &Waiting) -> io::Result<()> {
-    let Waiting { workload, file, server, rules, obstacle, .. } = waiting;
+fn write_server_awaiting_limit(page: &mut Page<'_>, waiting: &ServerAwaitingLimit) -> io::Result<()> {
+    let ServerAwaitingLimit { workload, file, server, rules, blocker: obstacle, .. } = waiting;
     let workload = to_printable_line(&workload.to_string());
     writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", to_printable_line(file))?;
-    page.wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
+    page.write_wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
     if let Some(obstacle) = obstacle {
-        page.wrapped(obstacle, 4)?;
+        page.write_wrapped(obstacle, 4)?;
     }
     writeln!(page.out)
 }
 
-fn is_of_one_workload(first: &Applied, second: &Applied) -> bool {
+fn belong_to_same_workload(first: &AppliedFileFix, second: &AppliedFileFix) -> bool {
     first.file == second.file && first.fixable.finding.workload == second.fixable.finding.workload
 }
 
-fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Result<()> {
+fn write_workload_fixes(page: &mut Page<'_>, fixes: &[AppliedFileFix], label: &str) -> io::Result<()> {
     let Some(first) = fixes.first() else { return Ok(()) };
     let workload = to_printable_line(&first.fixable.finding.workload.to_string());
     writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", to_printable_line(&first.file))?;
-    if let Some(effect) = find_effect(fixes) {
-        page.wrapped(&format!("applying this {}", effect.description), 2)?;
+    if let Some(effect) = find_most_serious_effect(fixes) {
+        page.write_wrapped(&format!("applying this {}", effect.description), 2)?;
     }
-    write_measures(page, fixes)?;
-    for applied @ Applied { fixable, chosen, note, file, changed_file, .. } in fixes {
+    write_memory_measurement_instructions(page, fixes)?;
+    for applied @ AppliedFileFix { fixable, chosen, note, file, changed_file, .. } in fixes {
         let finding = &fixable.finding;
         let trust = match chosen.trust {
             FixTrust::Safe => "",
             FixTrust::Unsafe => ", unsafe",
             FixTrust::Suggested | FixTrust::Conditional => ", suggested",
         };
-        page.wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
+        page.write_wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
         let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
-        page.wrapped(&format!("{}{elsewhere}", chosen.description), 4)?;
+        page.write_wrapped(&format!("{}{elsewhere}", chosen.description), 4)?;
         if let Some(in_values) = fixable.fix_as_helm_values()
             && in_values.trust == chosen.trust
         {
-            page.wrapped(&format!("or {}", in_values.description), 4)?;
+            page.write_wrapped(&format!("or {}", in_values.description), 4)?;
         }
-        for cost in list_costs(applied, fixes) {
-            page.wrapped(&format!("cost: {}", cost.format_for_fix_command()), 4)?;
+        for cost in list_costs_of_fix(applied, fixes) {
+            page.write_wrapped(&format!("cost: {}", cost.format_for_fix_command()), 4)?;
         }
         if let Some(note) = note {
-            page.wrapped(&format!("note: {note}"), 4)?;
+            page.write_wrapped(&format!("note: {note}"), 4)?;
         }
     }
     writeln!(page.out)
@@ -245,7 +267,10 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
 
 /// Lists the costs of one fix. The costs of a new maxmemory are dropped if another of `workload_fixes` sets the same
 /// server's eviction policy, since that policy decides what happens when memory is full.
-fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, workload_fixes: &[Applied]) -> Vec<&'a FixSideEffect> {
+fn list_costs_of_fix<'a>(
+    AppliedFileFix { fixable, chosen, .. }: &'a AppliedFileFix,
+    workload_fixes: &[AppliedFileFix],
+) -> Vec<&'a FixSideEffect> {
     let mut costs: Vec<&FixSideEffect> = chosen.costs.iter().collect();
     for applied in workload_fixes {
         let (other, mut edits) = (&applied.fixable.finding, applied.chosen.edits.iter());

@@ -18,8 +18,11 @@ pub(crate) struct UnprovedPatch {
 }
 
 impl UnprovedPatch {
-    pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.wrapped(&format!("To paste into the `patches` of {}, though no build has proved it:", self.file), 0)?;
+    pub(super) fn write_for_pasting(&self, page: &mut Page<'_>) -> io::Result<()> {
+        page.write_wrapped(
+            &format!("To paste into the `patches` of {}, though no build has proved it:", self.file),
+            0,
+        )?;
         let patch = print_block(Redacted::object(&self.content).value(), 2) + "\n";
         for line in print_block(&json!([{"target": self.target, "patch": patch}]), 2).lines() {
             writeln!(page.out, "  {}", to_printable_line(line))?;

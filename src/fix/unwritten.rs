@@ -14,7 +14,7 @@ use crate::yaml::print_block;
 
 const BOLD: Style = Style::new().bold();
 
-pub(crate) struct Unwritten {
+pub(crate) struct UnwrittenReleaseFixes {
     /// The heading that names the Helm release.
     pub(super) title: String,
     /// The file that defines the Helm release.
@@ -25,8 +25,8 @@ pub(crate) struct Unwritten {
     pub(super) values: Value,
 }
 
-impl Unwritten {
-    pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
+impl UnwrittenReleaseFixes {
+    pub(super) fn write_reasons_and_values_to_paste(&self, page: &mut Page<'_>) -> io::Result<()> {
         writeln!(
             page.out,
             "{BOLD}{}{BOLD:#}  not written, for {}",
@@ -38,11 +38,11 @@ impl Unwritten {
             by_reason.entry(reason).or_default().insert(rule);
         }
         for (reason, rules) in by_reason {
-            page.wrapped(&Vec::from_iter(rules).join(", "), 2)?;
-            page.wrapped(reason, 4)?;
+            page.write_wrapped(&Vec::from_iter(rules).join(", "), 2)?;
+            page.write_wrapped(reason, 4)?;
         }
         if !self.values.is_null() {
-            page.wrapped("Paste these values (not tested):", 2)?;
+            page.write_wrapped("Paste these values (not tested):", 2)?;
             for line in print_block(Redacted::object(&self.values).value(), 2).lines() {
                 writeln!(page.out, "    {}", to_printable_line(line))?;
             }

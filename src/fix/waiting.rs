@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::selection::Selection;
+use super::selection::FixSelection;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::patch::stages::stage_of_finding;
@@ -10,28 +10,28 @@ use crate::policy::Policies;
 use crate::rules::{self, Applicability, Finding, Fix, Stage};
 
 /// An arbitrary memory limit (1 GiB), used to test whether giving `--memory` would be enough to fix a server.
-const SOME_LIMIT: u64 = 1 << 30;
+const TRIAL_LIMIT_BYTES: u64 = 1 << 30;
 
 /// A server whose fixes wait until the user chooses a memory limit.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Waiting {
+pub(crate) struct ServerAwaitingLimit {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
     pub(super) server: String,
     /// The ids of the rules whose fixes need a memory limit.
     pub(super) rules: Vec<String>,
     /// The advice to print if `--memory` would not give this server a limit.
-    pub(super) obstacle: Option<String>,
+    pub(super) blocker: Option<String>,
     /// True if the user passed `--memory`, but the server still can't get a limit.
-    pub(super) refuses_size: bool,
+    pub(super) ignores_memory_option: bool,
 }
 
-pub(crate) fn find_waiting<'a>(
+pub(crate) fn find_servers_awaiting_memory_limit<'a>(
     sets: impl IntoIterator<Item = &'a ManifestSet>,
     policies: &Policies,
-    selection: &Selection,
-) -> Vec<Waiting> {
-    let with_size = policies.with_fix_for_missing_memory_limit(SOME_LIMIT);
+    selection: &FixSelection,
+) -> Vec<ServerAwaitingLimit> {
+    let with_size = policies.with_fix_for_missing_memory_limit(TRIAL_LIMIT_BYTES);
     let mut waiting = Vec::new();
     for set in sets {
         for workload in set.workloads_under(Some(policies)) {
@@ -41,18 +41,22 @@ pub(crate) fn find_waiting<'a>(
             let Some(document) = set.find_id(&workload, workload.name()).and_then(|id| set.document(id)) else {
                 continue;
             };
-            let (manual, despite_size) = (list_manual(&workload, policies), list_manual(&workload, &with_size));
+            let (manual, despite_size) = (
+                list_memory_findings_needing_manual_fix(&workload, policies),
+                list_memory_findings_needing_manual_fix(&workload, &with_size),
+            );
             for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
-                let of_server =
-                    manual.iter().filter(|finding| finding.subject == limit.subject && selection.includes(finding));
+                let of_server = manual
+                    .iter()
+                    .filter(|finding| finding.subject == limit.subject && selection.includes_finding(finding));
                 let is_stuck = despite_size.iter().any(|finding| finding.is_same(limit));
-                let server = Waiting {
+                let server = ServerAwaitingLimit {
                     workload: limit.workload.clone(),
                     file: Arc::clone(&document.file),
                     server: limit.subject.clone(),
                     rules: of_server.map(|finding| finding.rule.to_string()).collect(),
-                    obstacle: if is_stuck { limit.fix.as_ref().map(describe_obstacle) } else { None },
-                    refuses_size: is_stuck && selection.memory.is_some(),
+                    blocker: if is_stuck { limit.fix.as_ref().map(describe_why_limit_cannot_be_set) } else { None },
+                    ignores_memory_option: is_stuck && selection.memory.is_some(),
                 };
                 if !server.rules.is_empty() && !waiting.contains(&server) {
                     waiting.push(server);
@@ -63,7 +67,7 @@ pub(crate) fn find_waiting<'a>(
     waiting
 }
 
-fn describe_obstacle(fix: &Fix) -> String {
+fn describe_why_limit_cannot_be_set(fix: &Fix) -> String {
     match &fix.needs {
         Some(needs) => format!("it gets no limit while its maxmemory is unknown ({needs}); {}", fix.description),
         None => fix.description.clone(),
@@ -71,7 +75,7 @@ fn describe_obstacle(fix: &Fix) -> String {
 }
 
 /// Lists the unsuppressed findings on limits, requests and maxmemory that only the user can fix.
-fn list_manual(workload: &ManifestWorkload, policies: &Policies) -> Vec<Finding> {
+fn list_memory_findings_needing_manual_fix(workload: &ManifestWorkload, policies: &Policies) -> Vec<Finding> {
     let mut manual = Vec::new();
     for judged in workload.judge(policies) {
         let is_manual = judged.finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Display);

@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::growth::LargeStep;
-use super::round::Due;
+use super::growth::LargeMemoryChange;
+use super::round::PendingFileFix;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::is_in_kustomization;
 use crate::patch::stages::stage_of_finding;
@@ -13,17 +13,17 @@ use crate::rules::{Edit, Finding, SAVE, Stage};
 use crate::workload::Config;
 
 #[derive(PartialEq, Eq)]
-pub(crate) struct Withheld {
+pub(crate) struct WithheldRiskyFix {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
     pub(super) rule: String,
     pub(super) subject: String,
-    pub(super) risk: Risk,
+    pub(super) risk: FileFixRisk,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Risk {
-    LargeStep(LargeStep),
+pub(super) enum FileFixRisk {
+    LargeStep(LargeMemoryChange),
     /// The fix turns snapshots off, but other Helm values or an overlay may give the server a volume.
     LostSnapshots,
     /// The server has a directive newer than all known Redis releases, so it may be running without the fix. The fix
@@ -31,8 +31,8 @@ pub(super) enum Risk {
     NewerDirective,
 }
 
-impl Withheld {
-    pub(super) fn new(finding: &Finding, file: &Arc<str>, risk: Risk) -> Self {
+impl WithheldRiskyFix {
+    pub(super) fn new(finding: &Finding, file: &Arc<str>, risk: FileFixRisk) -> Self {
         Self {
             workload: finding.workload.clone(),
             file: Arc::clone(file),
@@ -43,7 +43,7 @@ impl Withheld {
     }
 }
 
-impl fmt::Display for Risk {
+impl fmt::Display for FileFixRisk {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::LargeStep(step) => step.fmt(out),
@@ -60,14 +60,16 @@ impl fmt::Display for Risk {
 
 /// Returns true if a fix turns snapshots off in a chart or Kustomize base, to which other values or overlays may add a
 /// volume.
-pub(super) fn may_lose_snapshots(Due { workload, chosen, .. }: &Due) -> bool {
+pub(super) fn disables_snapshots_in_shared_source(PendingFileFix { workload, chosen, .. }: &PendingFileFix) -> bool {
     chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
         && (workload.is_rendered() || workload.files().iter().any(|file| is_in_kustomization(Path::new(file))))
 }
 
 /// Returns true if a fix is derived from a configuration that only a Redis release newer than all known ones could
 /// accept.
-pub(super) fn relies_on_newer_release(Due { workload, fixable, chosen, .. }: &Due) -> bool {
+pub(super) fn relies_on_unknown_redis_release(
+    PendingFileFix { workload, fixable, chosen, .. }: &PendingFileFix,
+) -> bool {
     let reads_config = matches!(stage_of_finding(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
         || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     let servers = workload.workload.servers().filter(|server| server.name == fixable.finding.subject);

@@ -6,14 +6,14 @@ use crate::rules::maxmemory::size;
 const SEPARATORS: [char; 6] = [' ', '\t', '"', '\'', '\\', '\n'];
 
 /// Returns true if two values of a directive are equivalent, such as `1gb` and `1024MB`.
-pub(super) fn means_the_same(first: &str, second: &str) -> bool {
+pub(super) fn are_directive_values_equivalent(first: &str, second: &str) -> bool {
     first.trim_matches('"').eq_ignore_ascii_case(second.trim_matches('"'))
         || size::parse_redis_size(first).is_some_and(|bytes| size::parse_redis_size(second) == Some(bytes))
 }
 
 /// Replaces the value `old` of `directive` with `new`, outside comments. If `only_line` (counted from 1) is given, only
 /// that line is searched. Returns `None` if the text has no such value.
-pub(super) fn replace_value(
+pub(super) fn replace_directive_value(
     text: &str,
     only_line: Option<usize>,
     directive: &str,
@@ -28,9 +28,9 @@ pub(super) fn replace_value(
             let before = written.get(..at)?;
             let rest = text.get(start + at + directive.len()..)?;
             let value = rest.trim_start_matches(SEPARATORS);
-            let length = value.find(|letter| !is_of_word(letter)).unwrap_or(value.len());
-            let is_name = (before.ends_with("--") || !before.ends_with(is_of_word)) && value.len() < rest.len();
-            if is_name && means_the_same(value.get(..length)?, old) {
+            let length = value.find(|letter| !is_word_character(letter)).unwrap_or(value.len());
+            let is_name = (before.ends_with("--") || !before.ends_with(is_word_character)) && value.len() < rest.len();
+            if is_name && are_directive_values_equivalent(value.get(..length)?, old) {
                 let value_start = text.len() - value.len();
                 edited.extend([text.get(copied..value_start)?, new]);
                 copied = value_start + length;
@@ -41,12 +41,12 @@ pub(super) fn replace_value(
     (copied > 0).then(|| edited + text.get(copied..).unwrap_or_default())
 }
 
-fn is_of_word(letter: char) -> bool {
+fn is_word_character(letter: char) -> bool {
     letter.is_alphanumeric() || matches!(letter, '-' | '_' | '.')
 }
 
 /// Adds `line` after the last non-blank line of `text`, with the line ending that `text` uses.
-pub(super) fn add_line(text: &str, line: &str) -> String {
+pub(super) fn append_line(text: &str, line: &str) -> String {
     let content = text.trim_ascii_end().len();
     if content == 0 {
         return format!("{line}\n");

@@ -123,7 +123,7 @@ impl RunningPod {
         for status in
             array_at(pod, "/status/containerStatuses").iter().chain(array_at(pod, "/status/initContainerStatuses"))
         {
-            restarts.insert(text_at(status, "/name").to_owned(), Restarts::read(status));
+            restarts.insert(text_at(status, "/name").to_owned(), Restarts::from_container_status(status));
         }
         let member = MemberPod {
             object: ObjectRef::of(pod),
@@ -167,7 +167,7 @@ impl RunningPod {
 }
 
 impl Restarts {
-    fn read(status: &Value) -> Self {
+    fn from_container_status(status: &Value) -> Self {
         let ended = status.pointer("/state/terminated").or(status.pointer("/lastState/terminated"));
         Self {
             count: status["restartCount"].as_u64().unwrap_or(0),

@@ -26,7 +26,7 @@ pub(crate) struct Survey {
     pub(crate) asker: Asker,
     pub(crate) credentials: Credentials,
     /// True if Pods are queried through port-forwards. Explicit addresses are always queried.
-    pub(crate) forwards: bool,
+    pub(crate) uses_port_forwards: bool,
 }
 
 /// A server to query, with its route, its login and the workload that it belongs to.
@@ -55,7 +55,7 @@ impl Survey {
         let mut pending_queries = Vec::new();
         for (index, (query, observation)) in queries.iter().zip(&mut observations).enumerate() {
             let targets = self.find_targets(query, pods.of(index), dumped_pods.of(index));
-            if self.forwards && targets.is_empty() && query.expects_pods {
+            if self.uses_port_forwards && targets.is_empty() && query.expects_pods {
                 observation.missing.push("a running Pod".to_owned());
             }
             pending_queries.extend(targets.into_iter().map(|target| self.ask(index, target)));
@@ -95,7 +95,7 @@ impl Survey {
 
     /// Returns the response to record for the servers that a workload should have but that were not queried.
     fn explain_missing(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> Response {
-        if !self.forwards {
+        if !self.uses_port_forwards {
             return Response::Unasked(format!("a --live-address for each server of {}", query.object.name));
         }
         // No Pods need not mean an outage: an operator may name its workloads differently, and a DaemonSet may match no
@@ -110,7 +110,7 @@ impl Survey {
         let Some(reader) = &self.asker.cluster else { return Ok(RunningPods::default()) };
         match RunningPods::list(reader, queries).await {
             // Without port-forwards the Pods only supply the current memory limits, and the declared limits suffice.
-            Err(_) if !self.forwards => Ok(RunningPods::default()),
+            Err(_) if !self.uses_port_forwards => Ok(RunningPods::default()),
             listed => listed,
         }
     }
@@ -142,7 +142,7 @@ impl Survey {
             }
             targets.push(target);
         }
-        if !self.forwards {
+        if !self.uses_port_forwards {
             return targets;
         }
         for pod in pods {

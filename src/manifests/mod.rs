@@ -61,8 +61,8 @@ pub(crate) use self::render::{
     is_in_kustomization, read_project,
 };
 pub(crate) use self::render::{
-    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
-    normalize,
+    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm,
+    find_manifests_overlays_and_charts, list_sources, normalize,
 };
 pub(crate) use self::render::{
     ChangedFiles, Gap, ReachedWorkloads, Settlement, UnpairedValues, find_deployed, name_undeployed, read_both,

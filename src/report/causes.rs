@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::numbered::Numbered;
-use super::saved::{SavedFinding, SavedReport, introduce_fix};
+use super::saved::{SavedFinding, SavedReport, choose_fix_label};
 use super::{CheckedFinding, CheckedWorkload};
 use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::ObjectRef;
@@ -16,18 +16,18 @@ const ROLE_SUFFIXES: [&str; 8] =
     ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
 
 /// A workload and the findings that the report shows for it, as input for merging findings by cause.
-pub(super) struct Member<'a> {
+pub(super) struct WorkloadToMerge<'a> {
     pub(super) title: String,
     pub(super) object: &'a ObjectRef,
     /// The workload's file; `None` for a workload in a cluster. Each workload in a cluster has its own risk, so its
     /// findings are never merged with those of another workload.
     pub(super) file: Option<&'a str>,
     pub(super) line: usize,
-    pub(super) findings: Vec<Shown<'a>>,
+    pub(super) findings: Vec<ShownFinding<'a>>,
 }
 
 /// The fields of a finding that are needed to merge it with other findings and to mention it under them.
-pub(super) struct Shown<'a> {
+pub(super) struct ShownFinding<'a> {
     position: usize,
     rule: &'a str,
     subject: &'a str,
@@ -43,24 +43,24 @@ pub(super) struct Shown<'a> {
 
 /// The findings that are shown under another finding. All keys are positions in the report's list of findings.
 #[derive(Default)]
-pub(super) struct Merged {
+pub(super) struct MergedFindings {
     /// Maps the position of a merged finding to the position of the finding that causes it or that it repeats.
-    pub(super) later: HashMap<usize, usize>,
+    pub(super) shown_under: HashMap<usize, usize>,
     /// Maps the position of a shown finding to the rules whose findings are its consequences.
-    pub(super) covered: HashMap<usize, BTreeSet<String>>,
+    pub(super) consequent_rules: HashMap<usize, BTreeSet<String>>,
     /// Maps the position of a shown finding to one sentence for each other place that has the same fault.
-    pub(super) others: HashMap<usize, Vec<String>>,
+    pub(super) other_occurrences: HashMap<usize, Vec<String>>,
 }
 
 /// The findings with equal rule, severity and action on the workloads of one Redis installation, such as a master and
 /// its replicas.
-struct Group<'a> {
-    first: &'a Shown<'a>,
-    members: Vec<&'a Member<'a>>,
+struct SameFaultGroup<'a> {
+    first: &'a ShownFinding<'a>,
+    workloads: Vec<&'a WorkloadToMerge<'a>>,
 }
 
 #[derive(PartialEq, Eq, Hash)]
-struct GroupKey<'a> {
+struct SameFaultGroupKey<'a> {
     folder: &'a str,
     namespace: &'a str,
     server: &'a str,
@@ -69,33 +69,33 @@ struct GroupKey<'a> {
     action: &'static str,
 }
 
-impl<'a> Member<'a> {
-    pub(super) fn of_reported(checked: &'a CheckedWorkload) -> Self {
+impl<'a> WorkloadToMerge<'a> {
+    pub(super) fn from_checked_workload(checked: &'a CheckedWorkload) -> Self {
         let spot = checked.spot.as_ref();
         let (file, line) = (spot.map(|spot| &*spot.file), spot.map_or(0, |spot| spot.span.start.line));
-        Self { title: checked.title(), object: &checked.workload.object, file, line, findings: Vec::new() }
+        Self { title: checked.display_name(), object: &checked.workload.object, file, line, findings: Vec::new() }
     }
 
     /// Returns false if [`merge_findings_by_cause`] would merge no finding of this workload. The audit of a large
     /// cluster need not keep such workloads in memory.
-    pub(super) fn may_merge(&self) -> bool {
-        self.file.is_some() || self.findings.iter().any(|finding| self.find_cause(finding).is_some())
+    pub(super) fn has_mergeable_findings(&self) -> bool {
+        self.file.is_some() || self.findings.iter().any(|finding| self.find_causing_finding(finding).is_some())
     }
 
-    fn find_cause(&self, finding: &Shown) -> Option<&Shown<'a>> {
-        self.findings.iter().find(|cause| finding.follows_from(cause))
+    fn find_causing_finding(&self, finding: &ShownFinding) -> Option<&ShownFinding<'a>> {
+        self.findings.iter().find(|cause| finding.is_consequence_of(cause))
     }
 
     /// Returns false if `self` and `other` are two versions of one workload. The components of an operator's resource
     /// share a name, but are distinct workloads.
-    fn is_apart_from(&self, other: &Self) -> bool {
+    fn is_distinct_workload_from(&self, other: &Self) -> bool {
         self.object.name != other.object.name
             || (self.file == other.file && self.line == other.line && self.title != other.title)
     }
 }
 
-impl<'a> Shown<'a> {
-    pub(super) fn of_checked(
+impl<'a> ShownFinding<'a> {
+    pub(super) fn from_checked_finding(
         numbered: &Numbered<'a, CheckedFinding>,
         is_brief: bool,
         repeat_list: Option<&str>,
@@ -104,19 +104,19 @@ impl<'a> Shown<'a> {
         let fix = finding.fix.as_ref().map(|fix| (fix.applicability, fix.description.as_str()));
         Self {
             position: numbered.position,
-            assumed: numbered.item.weighed.assumed.as_ref(),
+            assumed: numbered.item.detailed.assumed.as_ref(),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,
-            fix: if is_brief { numbered.item.brief_fix() } else { fix },
+            fix: if is_brief { numbered.item.brief_fix_safety_and_description() } else { fix },
             severity: finding.severity,
-            action: numbered.action(),
+            action: numbered.webhook_action(),
             place: numbered.spot.as_ref().map(ToString::to_string).unwrap_or_default(),
             repeats: repeat_list.map(str::to_owned),
         }
     }
 
-    pub(super) fn of_saved(
+    pub(super) fn from_saved_finding(
         numbered: &Numbered<'a, SavedFinding>,
         report: &'a SavedReport,
         repeat_list: Option<&str>,
@@ -124,7 +124,7 @@ impl<'a> Shown<'a> {
         let finding = numbered.item;
         Self {
             position: numbered.position,
-            assumed: report.find_assumed(numbered),
+            assumed: report.find_message_with_assumptions(numbered),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,
@@ -137,57 +137,63 @@ impl<'a> Shown<'a> {
     }
 
     /// Returns this finding's message, without its assumptions if the `earlier` finding has already stated them.
-    fn message_after(&self, earlier: &Shown) -> &'a str {
+    fn message_without_repeated_assumptions(&self, earlier: &ShownFinding) -> &'a str {
         match (self.assumed, earlier.assumed) {
             (Some(own), Some(stated)) if stated.assumptions.ends_with(&own.assumptions) => &own.fault,
             _ => self.message,
         }
     }
 
-    fn same_cause(&self) -> Option<SameCause> {
+    fn declared_cause_relation(&self) -> Option<SameCause> {
         rules::entry(self.rule)?.traits.same_cause
     }
 
     /// Returns true if this finding disappears when `cause` is fixed, or can't be fixed until then.
-    fn follows_from(&self, cause: &Self) -> bool {
-        match self.same_cause() {
-            Some(SameCause::AsInContainer(rule)) => cause.subject == self.subject && self.fits_under(cause, rule),
-            Some(SameCause::AsInWorkload(rule)) => self.fits_under(cause, rule),
+    fn is_consequence_of(&self, cause: &Self) -> bool {
+        match self.declared_cause_relation() {
+            Some(SameCause::AsInContainer(rule)) => {
+                cause.subject == self.subject && self.can_be_shown_under(cause, rule)
+            }
+            Some(SameCause::AsInWorkload(rule)) => self.can_be_shown_under(cause, rule),
             Some(SameCause::After(_) | SameCause::AmongItself) | None => false,
         }
     }
 
     /// Returns true if `other` is a finding of `required_rule`, is at least as strong in severity and action, and
     /// occurs in the same overlays as this finding.
-    fn fits_under(&self, other: &Self, required_rule: &str) -> bool {
+    fn can_be_shown_under(&self, other: &Self, required_rule: &str) -> bool {
         other.rule == required_rule
             && self.severity <= other.severity
             && self.action <= other.action
             && self.repeats == other.repeats
     }
 
-    fn with_fix(&self, sentence: String) -> String {
+    fn append_fix_description(&self, sentence: String) -> String {
         match self.fix {
-            Some((applicability, fix)) => format!("{sentence}; {}: {fix}", introduce_fix(applicability, self.action)),
+            Some((applicability, fix)) => {
+                format!("{sentence}; {}: {fix}", choose_fix_label(applicability, self.action))
+            }
             None => sentence,
         }
     }
 }
 
-impl Group<'_> {
-    fn takes(&self, workload: &Member, finding: &Shown) -> bool {
+impl SameFaultGroup<'_> {
+    fn can_include_finding(&self, workload: &WorkloadToMerge, finding: &ShownFinding) -> bool {
         if finding.action > self.first.action {
             return false;
         }
-        let is_one_fault = finding.same_cause() == Some(SameCause::AmongItself);
-        self.members.iter().all(|known| known.is_apart_from(workload) || (is_one_fault && is_same(known, workload)))
+        let is_one_fault = finding.declared_cause_relation() == Some(SameCause::AmongItself);
+        self.workloads.iter().all(|known| {
+            known.is_distinct_workload_from(workload) || (is_one_fault && is_same_workload(known, workload))
+        })
     }
 
     /// Returns a sentence such as `also in …` for another occurrence of the fault. The sentence has only the details
     /// that differ from the group's first finding.
-    fn describe(&self, workload: &Member, finding: &Shown) -> String {
+    fn describe_other_occurrence(&self, workload: &WorkloadToMerge, finding: &ShownFinding) -> String {
         let mut parts = vec!["also".to_owned()];
-        if !self.members.first().is_some_and(|first| is_same(first, workload)) {
+        if !self.workloads.first().is_some_and(|first| is_same_workload(first, workload)) {
             parts.push(format!("in {}", workload.title));
         }
         if finding.place != self.first.place {
@@ -198,58 +204,64 @@ impl Group<'_> {
         }
         let mut sentence = parts.join(" ");
         if finding.message != self.first.message {
-            sentence = format!("{sentence}: {}", finding.message_after(self.first));
+            sentence = format!("{sentence}: {}", finding.message_without_repeated_assumptions(self.first));
         }
-        if finding.fix == self.first.fix { sentence } else { finding.with_fix(sentence) }
+        if finding.fix == self.first.fix { sentence } else { finding.append_fix_description(sentence) }
     }
 }
 
 /// Merges the findings that have one cause. `workloads` must be in the order in which the report shows them.
-pub(super) fn merge<'a>(workloads: &'a [Member<'a>]) -> Merged {
-    let mut merged = Merged::default();
-    let mut groups: HashMap<GroupKey, Group> = HashMap::new();
+pub(super) fn merge_findings_by_cause<'a>(workloads: &'a [WorkloadToMerge<'a>]) -> MergedFindings {
+    let mut merged = MergedFindings::default();
+    let mut groups: HashMap<SameFaultGroupKey, SameFaultGroup> = HashMap::new();
     for workload in workloads {
         for finding in &workload.findings {
-            if let Some(cause) = workload.find_cause(finding) {
-                merged.later.insert(finding.position, cause.position);
+            if let Some(cause) = workload.find_causing_finding(finding) {
+                merged.shown_under.insert(finding.position, cause.position);
                 continue;
             }
-            let key = GroupKey::new(workload, finding);
+            let key = SameFaultGroupKey::new(workload, finding);
             let lead_position = if workload.file.is_none() {
                 finding.position
-            } else if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(workload, finding)) {
-                merged.add(group.first.position, finding, group.describe(workload, finding));
-                group.members.push(workload);
+            } else if let Some(group) =
+                groups.get_mut(&key).filter(|group| group.can_include_finding(workload, finding))
+            {
+                merged.add_other_occurrence(
+                    group.first.position,
+                    finding,
+                    group.describe_other_occurrence(workload, finding),
+                );
+                group.workloads.push(workload);
                 group.first.position
             } else {
-                groups.insert(key, Group { first: finding, members: vec![workload] });
+                groups.insert(key, SameFaultGroup { first: finding, workloads: vec![workload] });
                 finding.position
             };
-            for follower in workload.findings.iter().filter(|follower| follower.follows_from(finding)) {
-                merged.covered.entry(lead_position).or_default().insert(follower.rule.to_owned());
+            for follower in workload.findings.iter().filter(|follower| follower.is_consequence_of(finding)) {
+                merged.consequent_rules.entry(lead_position).or_default().insert(follower.rule.to_owned());
             }
         }
     }
     merged
 }
 
-impl Merged {
-    fn add(&mut self, lead_position: usize, finding: &Shown, sentence: String) {
-        self.later.insert(finding.position, lead_position);
-        self.others.entry(lead_position).or_default().push(sentence);
+impl MergedFindings {
+    fn add_other_occurrence(&mut self, lead_position: usize, finding: &ShownFinding, sentence: String) {
+        self.shown_under.insert(finding.position, lead_position);
+        self.other_occurrences.entry(lead_position).or_default().push(sentence);
     }
 }
 
-impl<'a> GroupKey<'a> {
-    fn new(workload: &Member<'a>, finding: &Shown<'a>) -> Self {
+impl<'a> SameFaultGroupKey<'a> {
+    fn new(workload: &WorkloadToMerge<'a>, finding: &ShownFinding<'a>) -> Self {
         // The webhook warns of a `SameCause::After` finding when it patches the other rule's finding, so only once for
         // roles that share a field. `Audit` and `Warn` must therefore get the same key.
-        let comes_with_patch = matches!(finding.same_cause(), Some(SameCause::After(_)));
+        let comes_with_patch = matches!(finding.declared_cause_relation(), Some(SameCause::After(_)));
         let action = if comes_with_patch { finding.action.max(Action::Warn) } else { finding.action };
         Self {
             folder: workload.file.and_then(|file| file.rsplit_once('/')).map_or("", |(folder, _)| folder),
             namespace: &workload.object.namespace,
-            server: without_role(&workload.object.name),
+            server: strip_role_suffix(&workload.object.name),
             rule: finding.rule,
             severity: finding.severity,
             action: action.name(),
@@ -257,12 +269,12 @@ impl<'a> GroupKey<'a> {
     }
 }
 
-fn is_same<'a>(first: &Member<'a>, second: &Member<'a>) -> bool {
+fn is_same_workload<'a>(first: &WorkloadToMerge<'a>, second: &WorkloadToMerge<'a>) -> bool {
     std::ptr::eq(first, second)
 }
 
 /// Removes a role suffix from a workload's name: `cart-replicas` becomes `cart`.
-fn without_role(workload_name: &str) -> &str {
+fn strip_role_suffix(workload_name: &str) -> &str {
     match workload_name.rsplit_once('-') {
         Some((server, last)) if ROLE_SUFFIXES.contains(&last.strip_suffix('s').unwrap_or(last)) => server,
         _ => workload_name,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::page::counted;
+use super::page::format_count_with_noun;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::Diagnostic;
 
@@ -16,7 +16,7 @@ const MAX_CAUSES: usize = 4;
 pub(crate) struct Comparison {
     /// The earlier state, as the user named it.
     before: String,
-    pub(crate) changes: Vec<Change>,
+    pub(crate) changes: Vec<RedisChange>,
     /// The inputs that may contain a Redis and could not be rendered, each with the reason.
     not_compared: Vec<String>,
     /// The files that may contain a Redis and can't be judged, but that the change does not affect.
@@ -29,7 +29,7 @@ pub(crate) struct Comparison {
 /// The effect of a change on one Redis.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Change {
+pub(crate) struct RedisChange {
     pub(crate) workload: ObjectRef,
     /// For an operator's resource, the workload that the operator makes.
     pub(crate) component: Option<String>,
@@ -106,34 +106,34 @@ impl Comparison {
         }
     }
 
-    pub(crate) fn add_gap(&mut self, input: &Diagnostic) {
+    pub(crate) fn add_uncompared_input(&mut self, input: &Diagnostic) {
         let line = input.to_string();
         if !self.not_compared.contains(&line) {
             self.not_compared.push(line);
         }
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
+    pub(crate) fn is_everything_compared(&self) -> bool {
         self.not_compared.is_empty() && self.changes.iter().all(|change| change.kind != ChangeKind::NotCompared)
     }
 
-    pub(super) fn title(&self) -> String {
-        if self.changes.is_empty() && self.is_complete() {
+    pub(super) fn format_heading(&self) -> String {
+        if self.changes.is_empty() && self.is_everything_compared() {
             return format!("No Redis changes since {}", self.before);
         }
         format!("Changes since {}", self.before)
     }
 
     /// Returns a line for each change, and for each input that is not compared.
-    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+    pub(super) fn format_change_lines(&self) -> impl Iterator<Item = String> {
         self.changes
             .iter()
-            .map(Change::describe)
+            .map(RedisChange::format_report_line)
             .chain(self.not_compared.iter().map(|input| format!("not compared: {input}")))
-            .chain(self.describe_unchanged())
+            .chain(self.describe_unchanged_unjudged_files())
     }
 
-    fn describe_unchanged(&self) -> Option<String> {
+    fn describe_unchanged_unjudged_files(&self) -> Option<String> {
         let mut files: Vec<String> = self.unchanged_not_judged.iter().take(MAX_CAUSES).cloned().collect();
         if self.unchanged_not_judged.len() > MAX_CAUSES {
             files.push(format!("and {} more", self.unchanged_not_judged.len() - MAX_CAUSES));
@@ -143,20 +143,23 @@ impl Comparison {
 
     /// Returns the last lines of the summary: a failure if a Redis was not compared, and the number of omitted older
     /// findings.
-    pub(super) fn closing_lines(&self) -> Vec<String> {
+    pub(super) fn format_summary_footer_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        if !self.is_complete() {
+        if !self.is_everything_compared() {
             lines.push("Failed: a Redis that is not compared may be harmed.".to_owned());
         }
         if self.old_findings > 0 {
-            lines.push(format!("Without --before, check also shows {}.", counted(self.old_findings, "older finding")));
+            lines.push(format!(
+                "Without --before, check also shows {}.",
+                format_count_with_noun(self.old_findings, "older finding")
+            ));
         }
         lines
     }
 }
 
-impl Change {
-    fn describe(&self) -> String {
+impl RedisChange {
+    fn format_report_line(&self) -> String {
         let component = self.component.as_ref().map_or(String::new(), |name| format!(" ({name})"));
         let name = format!("{}{component}", self.workload);
         let mut start = match (self.kind, &self.replaces) {
@@ -165,7 +168,7 @@ impl Change {
             (ChangeKind::Changed, None) if self.data != Some(DataOutcome::Untouched) => {
                 format!("changed: {name} in {}", self.file)
             }
-            (kind, None) => format!("{}: {name} in {}", kind.describe(), self.file),
+            (kind, None) => format!("{}: {name} in {}", kind.display_label(), self.file),
         };
         if !self.causes.is_empty() {
             let mut causes: Vec<String> = self.causes.iter().take(MAX_CAUSES).cloned().collect();
@@ -174,18 +177,18 @@ impl Change {
             }
             start = format!("{start} ({})", causes.join(", "));
         }
-        self.add_effects(start, "kept")
+        self.append_effect_clauses(start, "kept")
     }
 
     /// Describes the effect of applying this change, such as `restarts it; …`, without the workload's name.
-    pub(crate) fn predict(&self) -> String {
+    pub(crate) fn describe_effect_of_applying(&self) -> String {
         let start = if self.restarts { "restarts it" } else { "changes it without a restart" };
-        self.add_effects(start.to_owned(), "keeps")
+        self.append_effect_clauses(start.to_owned(), "keeps")
     }
 
     /// Appends a clause for each effect of the change to `sentence_start`. `keep_verb` is `keeps` or `kept`, to match
     /// the tense of the sentence.
-    fn add_effects(&self, sentence_start: String, keep_verb: &str) -> String {
+    fn append_effect_clauses(&self, sentence_start: String, keep_verb: &str) -> String {
         let mut clauses = vec![sentence_start];
         if self.kind == ChangeKind::NotCompared {
             clauses.push("only one of its states can be rendered".to_owned());
@@ -197,11 +200,11 @@ impl Change {
             clauses.push(format!("the change of {changed_object} is not in effect until the Pods restart"));
         }
         clauses.extend(self.notes.iter().cloned());
-        clauses.extend(self.describe_data(keep_verb));
+        clauses.extend(self.describe_data_outcome(keep_verb));
         clauses.join("; ")
     }
 
-    fn describe_data(&self, keep_verb: &str) -> Option<String> {
+    fn describe_data_outcome(&self, keep_verb: &str) -> Option<String> {
         let data_source = self.data_in.as_deref().unwrap_or("its master");
         if let Some(reason) = &self.data_reason {
             return Some(match self.data? {
@@ -230,7 +233,7 @@ impl Change {
 }
 
 impl ChangeKind {
-    fn describe(self) -> &'static str {
+    fn display_label(self) -> &'static str {
         match self {
             Self::Created => "created",
             Self::Removed => "removed",

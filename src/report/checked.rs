@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::gate::{Counting, Gate};
+use super::gate::{Gate, GateAdjustment};
 use crate::engine::DetailedFinding;
 use crate::kubernetes::ObjectRef;
 use crate::policy::{Action, RulesetSource};
@@ -37,9 +37,9 @@ pub(crate) struct CheckedWorkload {
 #[derive(Debug)]
 pub(crate) struct CheckedFinding {
     /// The finding with its action, its patches and its other details from the engine.
-    pub(crate) weighed: DetailedFinding,
+    pub(crate) detailed: DetailedFinding,
     /// The stronger action that the finding would get under a newer ruleset.
-    pub(crate) newer: Option<NewerAction>,
+    pub(crate) newer_action: Option<NewerRulesetAction>,
     /// The safety that `plimsoll fix` assigns to the finding's fix; `None` if `plimsoll fix` would not try the fix, or
     /// if the output is not text.
     pub(crate) tried_fix: Option<Applicability>,
@@ -56,12 +56,12 @@ pub(crate) struct CheckedFinding {
     pub(crate) restarts: bool,
     /// True if the workload has an incident to which this finding is unrelated. The text format then counts the finding
     /// without showing it.
-    pub(crate) is_aside: bool,
+    pub(crate) is_unrelated_to_incident: bool,
 }
 
 /// The action that a finding would get under the newer ruleset that its rule belongs to.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct NewerAction {
+pub(crate) struct NewerRulesetAction {
     pub(crate) action: Action,
     pub(crate) ruleset: Ruleset,
     pub(crate) source: RulesetSource,
@@ -99,13 +99,14 @@ impl CheckedWorkload {
         self.workload.replicas.value() == Some(&0)
     }
 
-    pub(super) fn title(&self) -> String {
-        format_title(&self.workload.object, self.component.as_deref())
+    pub(super) fn display_name(&self) -> String {
+        format_workload_title(&self.workload.object, self.component.as_deref())
     }
 
     /// Returns the first unsuppressed finding that keeps the server from starting or from being reached.
-    pub(super) fn find_fatal(&self) -> Option<&Finding> {
-        let mut unsuppressed = self.findings.iter().filter(|finding| finding.counts()).map(CheckedFinding::finding);
+    pub(super) fn find_fatal_finding(&self) -> Option<&Finding> {
+        let mut unsuppressed =
+            self.findings.iter().filter(|finding| finding.is_unsuppressed()).map(CheckedFinding::finding);
         unsuppressed.find(|finding| Urgency::from_rule_and_severity(&finding.rule, finding.severity) == Urgency::Fatal)
     }
 }
@@ -116,73 +117,77 @@ impl CheckedFinding {
         let related = vec![None; detailed.judged.finding.related.len()];
         Self {
             detailed,
-            newer: None,
+            newer_action: None,
             tried_fix: None,
             spot: None,
             related,
             edits: Vec::new(),
             refused: None,
             restarts: false,
-            is_aside: false,
+            is_unrelated_to_incident: false,
         }
     }
 
     pub(crate) fn finding(&self) -> &Finding {
-        &self.weighed.judged.finding
+        &self.detailed.judged.finding
     }
 
     /// Returns the action that the webhook takes on the finding.
-    pub(crate) fn action(&self) -> Action {
-        self.weighed.judged.action
+    pub(crate) fn webhook_action(&self) -> Action {
+        self.detailed.judged.action
     }
 
     pub(crate) fn suppressed_by(&self) -> Option<&str> {
-        self.weighed.judged.suppressed_by.as_deref()
+        self.detailed.judged.suppressed_by.as_deref()
     }
 
     /// Returns the action that is compared with `--fail-on`, which may differ from the webhook's action.
-    pub(super) fn gate_action(&self) -> Action {
-        self.weighed.fail_adjustments.counted_action.unwrap_or(self.action())
+    pub(super) fn action_for_fail_on(&self) -> Action {
+        self.detailed.fail_adjustments.counted_action.unwrap_or(self.webhook_action())
     }
 
     /// Returns true if the finding can't fail a run until the user explicitly selects its rule or ruleset.
-    pub(crate) fn is_advisory(&self) -> bool {
-        self.weighed.fail_adjustments.ruleset_to_count.is_some()
+    pub(crate) fn is_exempt_from_failing_run(&self) -> bool {
+        self.detailed.fail_adjustments.ruleset_to_count.is_some()
     }
 
-    pub(super) fn fails(&self, gate: Gate) -> bool {
-        self.counts()
-            && Counting::new(self.weighed.fail_adjustments).fails(gate, self.finding().severity, self.action())
+    pub(super) fn fails_run(&self, gate: Gate) -> bool {
+        self.is_unsuppressed()
+            && GateAdjustment::new(self.detailed.fail_adjustments).fails_run(
+                gate,
+                self.finding().severity,
+                self.webhook_action(),
+            )
     }
 
     pub(super) fn brief_message(&self) -> &str {
-        self.weighed.brief.message.as_ref().unwrap_or(&self.finding().message)
+        self.detailed.brief.message.as_ref().unwrap_or(&self.finding().message)
     }
 
     /// Returns the safety and the description of the fix for the brief text format. The fix is unsafe if `plimsoll fix`
     /// needs `--unsafe` for it.
-    pub(super) fn brief_fix(&self) -> Option<(Applicability, &str)> {
+    pub(super) fn brief_fix_safety_and_description(&self) -> Option<(Applicability, &str)> {
         let fix = self.finding().fix.as_ref()?;
         let applicability = match self.tried_fix {
             Some(Applicability::Unsafe) => Applicability::Unsafe,
             _ => fix.applicability,
         };
-        Some((applicability, self.weighed.brief.advice.as_ref().unwrap_or(&fix.description)))
+        Some((applicability, self.detailed.brief.advice.as_ref().unwrap_or(&fix.description)))
     }
 
     /// Returns true if the finding is not suppressed, and so counts for the exit code.
-    pub(crate) fn counts(&self) -> bool {
-        self.weighed.judged.suppressed_by.is_none()
+    pub(crate) fn is_unsuppressed(&self) -> bool {
+        self.detailed.judged.suppressed_by.is_none()
     }
 
     /// Returns true if the finding only reports that a fact could not be determined.
-    pub(crate) fn is_unknown(&self) -> bool {
+    pub(crate) fn is_unknown_fact(&self) -> bool {
         self.finding().rule == UNKNOWN_FACT
     }
 }
 
 /// Formats a workload's name for reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
-pub(super) fn format_title(object: &ObjectRef, component: Option<&str>) -> String {
+pub(super) fn format_workload_title(object: &ObjectRef, component: Option<&str>) -> String {
     match component {
         Some(component) => format!("{object} ({component})"),
         None => object.to_string(),

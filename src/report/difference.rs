@@ -6,10 +6,10 @@ use std::ptr;
 use serde::Serialize;
 
 use super::gate::Gate;
-use super::numbered::{Numbered, number};
-use super::pairing::{Home, home, pair_workloads};
+use super::numbered::{Numbered, attach_positions};
+use super::pairing::{WorkloadAndFile, match_workloads_across_reports, workload_and_file_of};
 use super::saved::{SavedFinding, SavedReport};
-use super::worse::{is_live, measure_findings};
+use super::worse::{is_about_running_server, list_findings_with_deviation_from_allowed};
 use crate::rules::Severity;
 
 /// The change of a finding from an earlier report to a later report.
@@ -72,7 +72,7 @@ impl DiffStatus {
     }
 
     /// Returns the heading of the section that lists the findings with this status.
-    pub(super) fn title(self) -> &'static str {
+    pub(super) fn section_heading(self) -> &'static str {
         match self {
             Self::New => "New",
             Self::Worse => "Worse than before",
@@ -89,20 +89,22 @@ impl<'a> Difference<'a> {
     /// Compares two reports.
     #[must_use]
     pub fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
-        let later = Later::of(old, new);
-        let before = measure_findings(old);
+        let later = LaterReportIndex::from_reports(old, new);
+        let before = list_findings_with_deviation_from_allowed(old);
         // Each value is a queue of indices into `before`, because one file may contain a workload several times, as the
         // base of several overlays does.
-        let mut unmatched: HashMap<Key, VecDeque<usize>> = HashMap::new();
+        let mut unmatched: HashMap<FindingMatchKey, VecDeque<usize>> = HashMap::new();
         for (index, measured) in before.iter().enumerate() {
-            if let Some(home) = later.find_home(measured.finding) {
-                unmatched.entry(key(measured.finding, home)).or_default().push_back(index);
+            if let Some(home) = later.find_workload_in_later_report(measured.finding) {
+                unmatched.entry(build_match_key(measured.finding, home)).or_default().push_back(index);
             }
         }
         let mut findings = Vec::new();
         let mut matched: HashSet<usize> = HashSet::new();
-        for now in measure_findings(new) {
-            let index = unmatched.get_mut(&key(now.finding, home(now.finding))).and_then(VecDeque::pop_front);
+        for now in list_findings_with_deviation_from_allowed(new) {
+            let index = unmatched
+                .get_mut(&build_match_key(now.finding, workload_and_file_of(now.finding)))
+                .and_then(VecDeque::pop_front);
             matched.extend(index);
             let status = match index.and_then(|index| before.get(index)) {
                 None => DiffStatus::New,
@@ -113,7 +115,10 @@ impl<'a> Difference<'a> {
         }
         for (index, measured) in before.iter().enumerate() {
             if !matched.contains(&index) {
-                findings.push(Compared { status: later.status(measured.finding), finding: measured.finding });
+                findings.push(Compared {
+                    status: later.classify_disappeared_finding(measured.finding),
+                    finding: measured.finding,
+                });
             }
         }
         Self { old, new, findings }
@@ -125,80 +130,92 @@ impl<'a> Difference<'a> {
     }
 
     /// Returns the findings that are new or worse than before.
-    pub(super) fn added(&self) -> impl Iterator<Item = &'a SavedFinding> {
+    pub(super) fn new_or_worse_findings(&self) -> impl Iterator<Item = &'a SavedFinding> {
         self.of(DiffStatus::New).chain(self.of(DiffStatus::Worse))
     }
 
     /// Lists the new and the worse findings with their positions in the later report.
-    pub(super) fn number_added(&self) -> Vec<Numbered<'a, SavedFinding>> {
-        let numbered = number(&self.new.findings, 0).into_iter();
+    pub(super) fn list_new_or_worse_with_positions(&self) -> Vec<Numbered<'a, SavedFinding>> {
+        let numbered = attach_positions(&self.new.findings, 0).into_iter();
         let mut by_address: HashMap<_, _> = numbered.map(|finding| (ptr::from_ref(finding.item), finding)).collect();
-        self.added().filter_map(|finding| by_address.remove(&ptr::from_ref(finding))).collect()
+        self.new_or_worse_findings().filter_map(|finding| by_address.remove(&ptr::from_ref(finding))).collect()
     }
 
     /// Returns the highest severity among the findings that are new or worse and fail a run under `gate`.
     #[must_use]
     pub fn highest_new(&self, gate: Gate) -> Option<Severity> {
-        let failing = self.number_added().into_iter().filter(|finding| self.new.fails(finding, gate));
+        let failing = self
+            .list_new_or_worse_with_positions()
+            .into_iter()
+            .filter(|finding| self.new.finding_fails_run(finding, gate));
         failing.map(|finding| finding.severity).max()
     }
 }
 
 /// The key that matches a finding across two reports: its fingerprint, and its workload's file in the later report.
-type Key<'a> = (&'a str, Option<&'a str>);
+type FindingMatchKey<'a> = (&'a str, Option<&'a str>);
 
-fn key<'a>(finding: &'a SavedFinding, (_, file): Home<'a>) -> Key<'a> {
+fn build_match_key<'a>(finding: &'a SavedFinding, (_, file): WorkloadAndFile<'a>) -> FindingMatchKey<'a> {
     (finding.fingerprint.as_str(), file)
 }
 
 /// An index of the later report, used to decide why a finding of the earlier report has disappeared.
-struct Later<'a> {
+struct LaterReportIndex<'a> {
     /// Maps the workloads of the earlier report to those of the later one.
-    homes: HashMap<Home<'a>, Home<'a>>,
+    paired_workloads: HashMap<WorkloadAndFile<'a>, WorkloadAndFile<'a>>,
     /// The number of times that each workload is listed in the earlier report and in the later report.
-    counts: [HashMap<Home<'a>, usize>; 2],
-    suppressed: HashSet<Key<'a>>,
+    workload_counts: [HashMap<WorkloadAndFile<'a>, usize>; 2],
+    suppressed: HashSet<FindingMatchKey<'a>>,
     /// The workloads that have an unknown fact in the later report which was known in the earlier report.
-    unseen: HashSet<Home<'a>>,
+    unseen: HashSet<WorkloadAndFile<'a>>,
     /// The workloads whose running servers were queried.
-    asked: HashSet<Home<'a>>,
+    queried: HashSet<WorkloadAndFile<'a>>,
 }
 
-impl<'a> Later<'a> {
-    fn of(old: &'a SavedReport, new: &'a SavedReport) -> Self {
-        let homes = pair_workloads(old, new);
+impl<'a> LaterReportIndex<'a> {
+    fn from_reports(old: &'a SavedReport, new: &'a SavedReport) -> Self {
+        let homes = match_workloads_across_reports(old, new);
         // A fact that was already unknown in the earlier report can't be the reason why a finding disappeared.
-        let mut unknown_before: HashSet<Key> = HashSet::new();
+        let mut unknown_before: HashSet<FindingMatchKey> = HashSet::new();
         for finding in old.findings.iter().filter(|finding| finding.is_unknown()) {
-            unknown_before.extend(homes.get(&home(finding)).map(|later| key(finding, *later)));
+            unknown_before
+                .extend(homes.get(&workload_and_file_of(finding)).map(|later| build_match_key(finding, *later)));
         }
         let unknown = new.findings.iter().filter(|finding| finding.is_unknown());
-        let unseen = unknown.filter(|finding| !unknown_before.contains(&key(finding, home(finding))));
+        let unseen = unknown
+            .filter(|finding| !unknown_before.contains(&build_match_key(finding, workload_and_file_of(finding))));
         let suppressed = new.findings.iter().filter(|finding| !finding.counts());
         let asked = new.workloads.iter().filter(|saved| saved.asked);
         Self {
-            homes,
-            counts: [count_workloads(old), count_workloads(new)],
-            suppressed: suppressed.map(|finding| key(finding, home(finding))).collect(),
-            unseen: unseen.map(home).collect(),
-            asked: asked.map(|saved| (&saved.object, saved.file.as_deref())).collect(),
+            paired_workloads: homes,
+            workload_counts: [count_workload_occurrences(old), count_workload_occurrences(new)],
+            suppressed: suppressed.map(|finding| build_match_key(finding, workload_and_file_of(finding))).collect(),
+            unseen: unseen.map(workload_and_file_of).collect(),
+            queried: asked.map(|saved| (&saved.object, saved.file.as_deref())).collect(),
         }
     }
 
     /// Returns the workload and file in the later report for a finding of the earlier report; `None` if the workload is
     /// gone.
-    fn find_home(&self, finding: &'a SavedFinding) -> Option<Home<'a>> {
-        if finding.is_of_exception() { Some(home(finding)) } else { self.homes.get(&home(finding)).copied() }
+    fn find_workload_in_later_report(&self, finding: &'a SavedFinding) -> Option<WorkloadAndFile<'a>> {
+        if finding.is_of_exception() {
+            Some(workload_and_file_of(finding))
+        } else {
+            self.paired_workloads.get(&workload_and_file_of(finding)).copied()
+        }
     }
 
-    fn status(&self, finding: &'a SavedFinding) -> DiffStatus {
-        let Some(later_workload) = self.find_home(finding) else { return DiffStatus::Gone };
-        let [before, after] = &self.counts;
-        if self.suppressed.contains(&key(finding, later_workload)) {
+    fn classify_disappeared_finding(&self, finding: &'a SavedFinding) -> DiffStatus {
+        let Some(later_workload) = self.find_workload_in_later_report(finding) else { return DiffStatus::Gone };
+        let [before, after] = &self.workload_counts;
+        if self.suppressed.contains(&build_match_key(finding, later_workload)) {
             DiffStatus::Suppressed
-        } else if !finding.is_of_exception() && after.get(&later_workload) < before.get(&home(finding)) {
+        } else if !finding.is_of_exception() && after.get(&later_workload) < before.get(&workload_and_file_of(finding))
+        {
             DiffStatus::Gone
-        } else if self.unseen.contains(&later_workload) || is_live(finding) && !self.asked.contains(&later_workload) {
+        } else if self.unseen.contains(&later_workload)
+            || is_about_running_server(finding) && !self.queried.contains(&later_workload)
+        {
             DiffStatus::Unseen
         } else {
             DiffStatus::Fixed
@@ -206,7 +223,7 @@ impl<'a> Later<'a> {
     }
 }
 
-fn count_workloads(report: &SavedReport) -> HashMap<Home<'_>, usize> {
+fn count_workload_occurrences(report: &SavedReport) -> HashMap<WorkloadAndFile<'_>, usize> {
     let mut counts = HashMap::new();
     for workload in &report.workloads {
         *counts.entry((&workload.object, workload.file.as_deref())).or_default() += 1;

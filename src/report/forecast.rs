@@ -10,7 +10,7 @@ use crate::rules::Applicability;
 
 /// The predicted outcome of a finding if the policies are enforced and the workload is not edited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Outlook {
+pub(super) enum PredictedOutcome {
     /// The webhook fixes the finding when the workload is created.
     FixedAtCreation,
     /// The webhook fixes the finding at the next rollout.
@@ -26,20 +26,20 @@ pub(super) enum Outlook {
 }
 
 /// The data needed to predict the webhook's action on each finding of a report.
-pub(super) struct Forecast<'a> {
+pub(super) struct WebhookForecast<'a> {
     /// The simulated next rollout of each workload; `None` unless the report is about running workloads.
     rollouts: Option<HashMap<&'a ObjectRef, &'a SavedRollout>>,
     /// The pairs of workload and rule that have a finding with a safe fix.
-    safe: HashSet<(&'a ObjectRef, &'a str)>,
+    safely_fixable: HashSet<(&'a ObjectRef, &'a str)>,
     adoptable: HashMap<&'a ObjectRef, &'a [String]>,
     lowered: HashSet<&'a ObjectRef>,
     refused: HashSet<&'a ObjectRef>,
     excluded: HashMap<&'a str, &'a str>,
 }
 
-impl Outlook {
+impl PredictedOutcome {
     /// Returns true if the webhook fixes the finding without any action by the user.
-    pub(super) fn is_fixed(self) -> bool {
+    pub(super) fn is_fixed_by_webhook(self) -> bool {
         matches!(self, Self::FixedAtCreation | Self::FixedAtRollout)
     }
 
@@ -56,7 +56,7 @@ impl Outlook {
     }
 }
 
-impl<'a> Forecast<'a> {
+impl<'a> WebhookForecast<'a> {
     pub(super) fn new(report: &'a SavedReport) -> Self {
         let rollouts = report
             .rollouts
@@ -65,7 +65,7 @@ impl<'a> Forecast<'a> {
         let safe = report.counted().filter(|finding| has_safe_fix(finding));
         Self {
             rollouts,
-            safe: safe.map(|finding| (&finding.workload, finding.rule.as_str())).collect(),
+            safely_fixable: safe.map(|finding| (&finding.workload, finding.rule.as_str())).collect(),
             adoptable: report
                 .sections
                 .adoptable
@@ -84,65 +84,68 @@ impl<'a> Forecast<'a> {
     }
 
     /// Returns true if the report is about workloads that run in a cluster.
-    pub(super) fn is_of_cluster(&self) -> bool {
+    pub(super) fn is_for_running_workloads(&self) -> bool {
         self.rollouts.is_some()
     }
 
     /// Returns the next rollout of a workload; `None` for a manifest or a bare Pod.
-    pub(super) fn rollout(&self, workload: &ObjectRef) -> Option<&'a SavedRollout> {
+    pub(super) fn find_next_rollout(&self, workload: &ObjectRef) -> Option<&'a SavedRollout> {
         self.rollouts.as_ref()?.get(workload).copied()
     }
 
     /// Returns true if the next rollout of a workload restores the user's memory request, which Plimsoll had raised.
-    pub(super) fn is_lowered(&self, workload: &ObjectRef) -> bool {
+    pub(super) fn will_lower_memory_request(&self, workload: &ObjectRef) -> bool {
         self.lowered.contains(workload)
     }
 
     /// Returns true if the webhook would deny a running workload if it were created again.
-    pub(super) fn is_refused(&self, workload: &ObjectRef) -> bool {
+    pub(super) fn would_deny_creation(&self, workload: &ObjectRef) -> bool {
         self.refused.contains(workload)
     }
 
     /// Returns the reason why the webhook is never called for a workload's namespace; `None` if the webhook is called.
-    pub(super) fn why_excluded(&self, workload: &ObjectRef) -> Option<&'a str> {
+    pub(super) fn find_namespace_exclusion_reason(&self, workload: &ObjectRef) -> Option<&'a str> {
         self.excluded.get(workload.namespace.as_str()).copied()
     }
 
     /// Returns the predicted outcome of a finding; `None` if the finding is suppressed, an unknown fact, or about an
     /// exception.
-    pub(super) fn outlook(&self, finding: &SavedFinding) -> Option<Outlook> {
+    pub(super) fn predict_outcome(&self, finding: &SavedFinding) -> Option<PredictedOutcome> {
         if !finding.counts() || finding.is_unknown() || finding.is_of_exception() {
             return None;
         }
-        Some(match self.rollout(&finding.workload) {
-            _ if self.why_excluded(&finding.workload).is_some() => Outlook::Excluded,
-            Some(rollout) => self.at_rollout(finding, rollout),
-            None if !self.is_of_cluster() && finding.action == Action::Mutate => Outlook::FixedAtCreation,
-            None => Outlook::Stays,
+        Some(match self.find_next_rollout(&finding.workload) {
+            _ if self.find_namespace_exclusion_reason(&finding.workload).is_some() => PredictedOutcome::Excluded,
+            Some(rollout) => self.predict_outcome_at_rollout(finding, rollout),
+            None if !self.is_for_running_workloads() && finding.action == Action::Mutate => {
+                PredictedOutcome::FixedAtCreation
+            }
+            None => PredictedOutcome::Stays,
         })
     }
 
-    fn at_rollout(&self, finding: &SavedFinding, rollout: &SavedRollout) -> Outlook {
+    fn predict_outcome_at_rollout(&self, finding: &SavedFinding, rollout: &SavedRollout) -> PredictedOutcome {
         // A simulated rollout lists rules, not findings. If only some findings of a rule have a safe fix, the rollout
         // fixes only those findings.
-        let is_passed_over = !has_safe_fix(finding) && self.safe.contains(&(&finding.workload, finding.rule.as_str()));
+        let is_passed_over =
+            !has_safe_fix(finding) && self.safely_fixable.contains(&(&finding.workload, finding.rule.as_str()));
         if rollout.denied.contains(&finding.rule) {
-            Outlook::DeniesRollout
+            PredictedOutcome::DeniesRollout
         } else if rollout.denied.is_empty() && rollout.patched.contains(&finding.rule) && !is_passed_over {
-            Outlook::FixedAtRollout
+            PredictedOutcome::FixedAtRollout
         } else if self.adoptable.get(&finding.workload).is_some_and(|rules| rules.contains(&finding.rule)) {
-            Outlook::FixedIfAdopted
+            PredictedOutcome::FixedIfAdopted
         } else {
-            Outlook::Stays
+            PredictedOutcome::Stays
         }
     }
 
     /// Returns the advice of a finding, followed by its predicted outcome if the advice alone would mislead.
-    pub(super) fn advice(&self, finding: &SavedFinding) -> Option<String> {
+    pub(super) fn format_advice_with_outcome(&self, finding: &SavedFinding) -> Option<String> {
         let advice = finding.advice()?;
-        Some(match self.outlook(finding) {
-            None | Some(Outlook::FixedAtCreation) => advice,
-            Some(Outlook::Stays) if finding.action != Action::Mutate => advice,
+        Some(match self.predict_outcome(finding) {
+            None | Some(PredictedOutcome::FixedAtCreation) => advice,
+            Some(PredictedOutcome::Stays) if finding.action != Action::Mutate => advice,
             Some(outlook) => format!("{advice} (with the policies enforced: {})", outlook.description()),
         })
     }

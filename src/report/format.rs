@@ -40,23 +40,23 @@ pub trait ToJson {
 pub fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, page: &mut Page<'_>) -> io::Result<()> {
     match format {
         Format::Text => report.write_text(page),
-        Format::Json => write_json(page.out, &report.to_json()),
+        Format::Json => write_terminal_safe_json(page.out, &report.to_json()),
     }
 }
 
 /// Writes `value` as JSON, and escapes every character that a terminal could interpret as a control code.
-pub(super) fn write_json(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer_pretty(&mut Escaping { out }, value)?;
+pub(super) fn write_terminal_safe_json(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
+    serde_json::to_writer_pretty(&mut JsonEscapingWriter { out }, value)?;
     writeln!(out)
 }
 
 /// A writer that escapes the unprintable characters in JSON. They occur only in strings, and `serde_json` has already
 /// escaped all ASCII control characters except DEL.
-struct Escaping<'a> {
+struct JsonEscapingWriter<'a> {
     out: &'a mut dyn Write,
 }
 
-impl Write for Escaping<'_> {
+impl Write for JsonEscapingWriter<'_> {
     /// Expects `bytes` to consist of whole UTF-8 characters, which is how `serde_json` writes them.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if bytes.iter().all(|byte| *byte < 0x7f) {

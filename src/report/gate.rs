@@ -27,8 +27,13 @@ impl Gate {
 
     /// Returns true if an unsuppressed finding fails a run after `adjustments`, which may replace its action or exempt
     /// it.
-    pub(crate) fn fails_weighed(self, severity: Severity, action: Action, adjustments: FailAdjustments) -> bool {
-        Counting::new(adjustments).fails(self, severity, action)
+    pub(crate) fn fails_run_with_adjustments(
+        self,
+        severity: Severity,
+        action: Action,
+        adjustments: FailAdjustments,
+    ) -> bool {
+        GateAdjustment::new(adjustments).fails_run(self, severity, action)
     }
 }
 
@@ -36,7 +41,7 @@ impl Gate {
 /// saved report both use them.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Counting {
+pub(super) struct GateAdjustment {
     /// The action that is compared with `--fail-on` in place of the webhook's action.
     #[serde(skip_serializing_if = "Option::is_none")]
     counts_as: Option<Action>,
@@ -45,13 +50,13 @@ pub(super) struct Counting {
     pub(super) advisory: bool,
 }
 
-impl Counting {
+impl GateAdjustment {
     pub(super) fn new(adjustments: FailAdjustments) -> Self {
         Self { counts_as: adjustments.counted_action, advisory: adjustments.ruleset_to_count.is_some() }
     }
 
     /// Returns true if an unsuppressed finding with this severity and webhook action fails a run.
-    pub(super) fn fails(self, gate: Gate, severity: Severity, webhook_action: Action) -> bool {
+    pub(super) fn fails_run(self, gate: Gate, severity: Severity, webhook_action: Action) -> bool {
         !self.advisory && gate.fails(severity, self.counts_as.unwrap_or(webhook_action))
     }
 }

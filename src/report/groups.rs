@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::numbered::{Numbered, number};
+use super::numbered::{Numbered, attach_positions};
 use super::saved::{BySeverity, SavedFinding, SavedReport};
-use super::tally::{Counts, Tally};
+use super::tally::{DisplayedFindingCounts, FindingCounter};
 use crate::kubernetes::ObjectRef;
 
 /// The property by which findings are grouped.
@@ -43,7 +43,7 @@ impl GroupBy {
         }
     }
 
-    fn name<'a>(&self, finding: &'a SavedFinding, label_value: &'a str) -> &'a str {
+    fn group_name_for_finding<'a>(&self, finding: &'a SavedFinding, label_value: &'a str) -> &'a str {
         match self {
             Self::Namespace => &finding.workload.namespace,
             Self::Rule => &finding.rule,
@@ -57,17 +57,19 @@ impl GroupBy {
 #[must_use]
 pub fn group(report: &SavedReport, group_by: &GroupBy) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Vec<Numbered<SavedFinding>>> = BTreeMap::new();
-    let tally = Tally::new(report);
-    for (finding, label) in number(&report.findings, 0).into_iter().zip(report.label_findings(group_by.title())) {
+    let tally = FindingCounter::new(report);
+    for (finding, label) in
+        attach_positions(&report.findings, 0).into_iter().zip(report.list_label_value_of_each_finding(group_by.title()))
+    {
         if finding.counts() && !finding.is_unknown() {
-            groups.entry(group_by.name(finding.item, label)).or_default().push(finding);
+            groups.entry(group_by.group_name_for_finding(finding.item, label)).or_default().push(finding);
         }
     }
-    let totals = tally.count_all().known;
+    let totals = tally.count_all_findings().known;
     let mut rows = Vec::with_capacity(groups.len());
     for (name, members) in groups {
         let objects: BTreeSet<&ObjectRef> = members.iter().map(|finding| &finding.item.workload).collect();
-        let mut findings = Counts::of(&tally.fold(&members)).known;
+        let mut findings = DisplayedFindingCounts::from_cause_groups(&tally.group_by_cause(&members)).known;
         if *group_by == GroupBy::Severity {
             // A finding that is a consequence of a more severe finding is counted only in the row of that higher
             // severity.

@@ -72,16 +72,21 @@ impl MarkedValue {
         let mut value = Self {
             container: applied.key.container.clone(),
             path: applied.key.path.clone(),
-            set: if entry.set.is_null() { "not yet".to_owned() } else { show_value(&applied.key, &entry.set) },
-            was: entry.was.as_ref().map(|was| describe_former_value(applied, was)),
+            set: if entry.set.is_null() {
+                "not yet".to_owned()
+            } else {
+                format_value_unless_secret(&applied.key, &entry.set)
+            },
+            was: entry.was.as_ref().map(|was| describe_value_before_fix(applied, was)),
             via: entry.via.clone(),
             limit: entry.limit.clone(),
             derive: entry.derive.clone(),
             holds: applied.holds,
-            now: describe_present_value(workload, applied),
+            now: describe_current_value_and_drift(workload, applied),
         };
         if applied.key.path.contains("Probe.exec.command")
-            && let Some([was, set]) = entry.was.as_ref().and_then(|was| find_raised_timeout(was, &entry.set))
+            && let Some([was, set]) =
+                entry.was.as_ref().and_then(|was| find_old_and_new_timeout_seconds(was, &entry.set))
         {
             value.set = format!("a timeout of {set} s");
             value.was = Some(format!("{was} s, written by the user"));
@@ -92,13 +97,13 @@ impl MarkedValue {
 
 /// Returns the old and the new timeout in seconds, from the first word in which two versions of a probe's command
 /// differ. The rest of the command may contain a password, so it is never shown.
-fn find_raised_timeout(old_command: &Value, new_command: &Value) -> Option<[u16; 2]> {
+fn find_old_and_new_timeout_seconds(old_command: &Value, new_command: &Value) -> Option<[u16; 2]> {
     let mut words = old_command.as_str()?.split_whitespace().zip(new_command.as_str()?.split_whitespace());
     let (was, set) = words.find(|(was, set)| was != set)?;
     Some([was.trim_end_matches('s').parse().ok()?, set.trim_end_matches('s').parse().ok()?])
 }
 
-fn describe_former_value(applied: &AppliedValue, former_value: &Value) -> String {
+fn describe_value_before_fix(applied: &AppliedValue, former_value: &Value) -> String {
     if applied.entry.via.as_deref() == Some("command") && former_value.is_array() {
         return "the operator's default command; Plimsoll wrote it into command and added to it".to_owned();
     }
@@ -108,17 +113,17 @@ fn describe_former_value(applied: &AppliedValue, former_value: &Value) -> String
     if applied.entry.via.is_some() {
         return "the user's own value; Plimsoll added to it".to_owned();
     }
-    format!("{}, written by the user", show_value(&applied.key, former_value))
+    format!("{}, written by the user", format_value_unless_secret(&applied.key, former_value))
 }
 
-fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String {
+fn describe_current_value_and_drift(workload: &Workload, applied: &AppliedValue) -> String {
     if applied.holds {
         let changed = applied.limit_changed().map_or(String::new(), |limit| {
             format!("; the limit is {limit} now, and {} follows it at the next rollout", applied.key.path)
         });
         return format!("holds{changed}");
     }
-    let directive = || describe_directive(workload, &applied.key);
+    let directive = || describe_effective_directive(workload, &applied.key);
     match (&applied.entry.via, &applied.now) {
         _ if applied.entry.set.is_null() => {
             format!("{}; Plimsoll gives one at a rollout only if you set none", directive())
@@ -126,13 +131,13 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
         (Some(_), _) => {
             format!("drifted: {}; Plimsoll gives its own again at a rollout only if you set none", directive())
         }
-        (None, Some(value)) => format!("drifted: {}", show_value(&applied.key, value)),
+        (None, Some(value)) => format!("drifted: {}", format_value_unless_secret(&applied.key, value)),
         (None, None) => "drifted: removed".to_owned(),
     }
 }
 
 /// Describes the current value of the directive `key` in its container and where it is set, or why it is unknown.
-fn describe_directive(workload: &Workload, key: &Key) -> String {
+fn describe_effective_directive(workload: &Workload, key: &Key) -> String {
     // The mark of an operator's resource names a block of its spec in place of a container.
     let is_resource = workload.is_attributed_to_operator_resource();
     let server = workload.containers.iter().find(|server| is_resource || server.name == key.container);
@@ -148,7 +153,7 @@ fn describe_directive(workload: &Workload, key: &Key) -> String {
 }
 
 /// Formats `value`, or a placeholder if the field at `key` may contain a password, as commands and variables may.
-fn show_value(key: &Key, value: &Value) -> String {
+fn format_value_unless_secret(key: &Key, value: &Value) -> String {
     if may_hold_secret(&key.path) {
         return "(hidden: it may hold a password)".to_owned();
     }
@@ -161,7 +166,7 @@ mod tests {
 
     #[test]
     fn extracts_only_the_timeout_from_a_changed_command() {
-        let find = |was: &str, set: &str| find_raised_timeout(&was.into(), &set.into());
+        let find = |was: &str, set: &str| find_old_and_new_timeout_seconds(&was.into(), &set.into());
         assert_eq!(find("ping.sh -a 1234 1", "ping.sh -a 1234 5"), Some([1, 5]));
         assert_eq!(find("ping.sh -a old", "ping.sh -a new"), None);
     }

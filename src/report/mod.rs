@@ -47,45 +47,48 @@ mod worse;
 
 pub(crate) use self::baseline::Baseline;
 pub use self::cases::{CaseResult, CaseResults};
-pub(crate) use self::changes::{Change, ChangeKind, Comparison, DataOutcome};
+pub(crate) use self::changes::{ChangeKind, Comparison, DataOutcome, RedisChange};
 pub use self::checked::TextEdit;
-pub(crate) use self::checked::{CheckedFinding, CheckedWorkload, NewerAction};
+pub(crate) use self::checked::{CheckedFinding, CheckedWorkload, NewerRulesetAction};
 pub use self::difference::{Compared, DiffStatus, Difference};
-pub(crate) use self::excerpt::{Excerpts, WantedExcerpt, take_excerpts};
+pub(crate) use self::excerpt::{ExcerptRequest, Excerpts, extract_source_excerpts};
 pub use self::format::{Format, ToJson, ToText, write};
-pub(crate) use self::formats::{Checkout, FormatOptions};
 pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
+pub(crate) use self::formats::{FormatOptions, RepositoryCheckout};
 pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
 pub use self::inspection::Model;
 pub(crate) use self::inspection::{Inspection, ModelFacts};
 pub use self::json::models_schema;
 pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
-pub(crate) use self::objects::ObjectReport;
+pub(crate) use self::objects::PolicyReportObject;
 pub use self::overview::Overview;
 pub use self::page::Page;
-pub(crate) use self::page::counted;
+pub(crate) use self::page::format_count_with_noun;
 pub use self::policy_check::PolicyCheck;
-pub(crate) use self::refusals::Refusal;
+pub(crate) use self::refusals::DeniedCreation;
 pub use self::released::{LocatedFinding, Report, ReportedWorkload};
 pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
-pub(crate) use self::run::Rehearsal;
+pub(crate) use self::run::FixDryRun;
 pub(crate) use self::run::RunReport;
-pub(crate) use self::saved::Selection;
+pub(crate) use self::saved::WorkloadSelection;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
 };
 pub(crate) use self::settings::{RunSettings, SavedGate};
-pub(crate) use self::summary::Progress;
-pub(crate) use self::text::{MAX_IN_FULL, ReportText, ShortText};
+pub(crate) use self::summary::ChangesSinceReport;
+pub(crate) use self::text::{MAX_WORKLOADS_IN_FULL, ReportText, ShortText};
 pub use self::text::{notice_page, page};
-pub(crate) use self::topics::Topic;
+pub(crate) use self::topics::ExplainPage;
 pub use self::trend::TrendPoint;
-pub(crate) use self::triage::{Adoption, Commands, History, Incident, IncidentKind, Obstacle, OwnPassword};
-pub(crate) use self::trial::TrialStory;
+pub(crate) use self::triage::{
+    AdoptionState, Incident, IncidentKind, LocalPasswordSource, ReadinessBlocker, SuggestedCommandBuilder,
+    WorkloadHistory,
+};
+pub(crate) use self::trial::TrialWithSettings;
 pub use self::trial::{
     ApplyResult, Denial, ObjectChange, Remark, StoredAs, Trial, TrialCounts, TrialEvent, TrialInput, TrialStage,
     TriedObject, WebhookEffect,

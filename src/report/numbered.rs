@@ -10,7 +10,10 @@ pub(super) struct Numbered<'a, T> {
 }
 
 /// Pairs each finding with its position, counting from `first_position`.
-pub(super) fn number<'a, T>(findings: impl IntoIterator<Item = &'a T>, first_position: usize) -> Vec<Numbered<'a, T>> {
+pub(super) fn attach_positions<'a, T>(
+    findings: impl IntoIterator<Item = &'a T>,
+    first_position: usize,
+) -> Vec<Numbered<'a, T>> {
     (first_position..).zip(findings).map(|(position, item)| Numbered { position, item }).collect()
 }
 

@@ -5,27 +5,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::page::counted;
+use super::page::format_count_with_noun;
 use crate::kubernetes::ObjectRef;
 use crate::rules;
 
 /// The maximum number of workloads that are listed by name for one rule.
-const MAX_NAMED: usize = 30;
+const MAX_WORKLOADS_PER_LINE: usize = 30;
 
 /// A workload, and the rules that deny its creation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Refusal {
+pub(crate) struct DeniedCreation {
     pub(crate) workload: ObjectRef,
     pub(crate) rules: BTreeSet<String>,
 }
 
-pub(super) fn describe_total(refusals: &[Refusal], workload_count: usize) -> String {
-    format!("Of {}, {} would be refused if created today", counted(workload_count, "workload"), refusals.len())
+pub(super) fn describe_denied_creation_total(refusals: &[DeniedCreation], workload_count: usize) -> String {
+    format!(
+        "Of {}, {} would be refused if created today",
+        format_count_with_noun(workload_count, "workload"),
+        refusals.len()
+    )
 }
 
 /// Returns a sentence that suggests the profile `bounded`; `None` unless that profile only warns of a rule that now
 /// denies a workload.
-pub(super) fn offer_bounded(refusals: &[Refusal]) -> Option<String> {
+pub(super) fn suggest_bounded_profile(refusals: &[DeniedCreation]) -> Option<String> {
     let only_warns_in_bounded = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.traits.is_essential);
     if !refusals.iter().flat_map(|refusal| &refusal.rules).any(only_warns_in_bounded) {
         return None;
@@ -42,9 +46,9 @@ pub(super) fn offer_bounded(refusals: &[Refusal]) -> Option<String> {
 }
 
 /// Returns one line for each rule with the workloads that the rule denies, the most common rule first.
-pub(super) fn describe_by_rule(refusals: &[Refusal]) -> Vec<String> {
+pub(super) fn describe_denied_creations_by_rule(refusals: &[DeniedCreation]) -> Vec<String> {
     let mut by_rule: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for Refusal { workload, rules } in refusals {
+    for DeniedCreation { workload, rules } in refusals {
         for rule in rules {
             let name = format!("{}/{}", workload.namespace, workload.name);
             by_rule.entry(rule).or_default().push(name.trim_start_matches('/').to_owned());
@@ -56,7 +60,7 @@ pub(super) fn describe_by_rule(refusals: &[Refusal]) -> Vec<String> {
     for (rule, mut names) in by_rule {
         let count = names.len();
         names.sort();
-        if count > MAX_NAMED {
+        if count > MAX_WORKLOADS_PER_LINE {
             names = vec!["`-o json` lists them".to_owned()];
         }
         lines.push(format!("{rule} ({count}): {}", names.join(", ")));

@@ -119,8 +119,8 @@ impl Report {
             unreadable: self.unreadable.clone(),
             passed_over: self.passed_over,
             namespace: self.namespace.clone(),
-            workloads: self.workloads.iter().map(ReportedWorkload::to_checked).collect(),
-            exceptions: self.exceptions.iter().map(LocatedFinding::to_checked).collect(),
+            workloads: self.workloads.iter().map(ReportedWorkload::to_checked_workload).collect(),
+            exceptions: self.exceptions.iter().map(LocatedFinding::to_checked_finding).collect(),
             rollouts: self.rollouts.clone(),
             repairs: self.repairs.clone(),
             ..RunReport::default()
@@ -129,8 +129,8 @@ impl Report {
 }
 
 impl ReportedWorkload {
-    fn to_checked(&self) -> CheckedWorkload {
-        let findings = self.findings.iter().map(LocatedFinding::to_checked).collect();
+    fn to_checked_workload(&self) -> CheckedWorkload {
+        let findings = self.findings.iter().map(LocatedFinding::to_checked_finding).collect();
         CheckedWorkload {
             labels: self.labels.clone(),
             spot: self.spot.clone(),
@@ -152,7 +152,7 @@ impl LocatedFinding {
         self.judged.finding.rule == UNKNOWN_FACT
     }
 
-    fn to_checked(&self) -> CheckedFinding {
+    fn to_checked_finding(&self) -> CheckedFinding {
         CheckedFinding {
             spot: self.spot.clone(),
             related: self.related.clone(),
@@ -167,7 +167,8 @@ impl LocatedFinding {
 impl ToText for Report {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         let report = &self.to_run_report();
-        ReportText { report, is_folded: false, is_brief: false, gate: Gate::Severity(Severity::Info) }.write_text(page)
+        ReportText { report, is_collapsed: false, is_brief: false, gate: Gate::Severity(Severity::Info) }
+            .write_text(page)
     }
 }
 
@@ -175,7 +176,7 @@ impl SavedReport {
     /// Converts `report` into its saved form, with `time` as the time of its creation.
     #[must_use]
     pub fn new(report: &Report, time: Timestamp) -> Self {
-        Self::of_run(&report.to_run_report(), time)
+        Self::from_run_report(&report.to_run_report(), time)
     }
 }
 

@@ -27,7 +27,7 @@ pub struct Repair {
 
 impl Repair {
     /// Sorts accepted fixes before refused fixes, then safe before unsafe, then fixes without a restart first.
-    pub(crate) fn sort(repairs: &mut [Self]) {
+    pub(crate) fn sort_safest_first(repairs: &mut [Self]) {
         repairs.sort_by_key(|repair| {
             (repair.refused.is_some(), repair.applicability != Applicability::Safe, repair.restarts)
         });
@@ -55,7 +55,7 @@ mod tests {
             repair("restarts", Applicability::Safe, true, false),
             repair("safest", Applicability::Safe, false, false),
         ];
-        Repair::sort(&mut repairs);
+        Repair::sort_safest_first(&mut repairs);
         assert_eq!(repairs.map(|repair| repair.rule), ["safest", "restarts", "unsafe", "refused"]);
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::Comparison;
-use super::checked::{CheckedFinding, CheckedWorkload, NewerAction};
+use super::checked::{CheckedFinding, CheckedWorkload, NewerRulesetAction};
 use super::excerpt::Excerpts;
 use super::gate::Gate;
-use super::numbered::{Numbered, number};
-use super::refusals::Refusal;
+use super::numbered::{Numbered, attach_positions};
+use super::refusals::DeniedCreation;
 use super::repair::Repair;
 use super::rollout::NextRollout;
 use super::settings::{RunSettings, SavedGate};
@@ -52,7 +52,7 @@ pub(crate) struct RunReport {
     /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
     pub(crate) rollouts: Vec<NextRollout>,
     /// For a cluster, the workloads that the webhook would deny if they were created again.
-    pub(crate) refusals: Option<Vec<Refusal>>,
+    pub(crate) refusals: Option<Vec<DeniedCreation>>,
     /// For a cluster, the rules that would deny or patch each workload if it were created anew.
     pub(crate) creations: BTreeMap<ObjectRef, Creation>,
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
@@ -75,7 +75,7 @@ pub(crate) struct RunReport {
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
     /// True if a workload has a purpose (cache, queue or store) that the ruleset of its policy ignores.
-    pub(crate) has_idle_purpose: bool,
+    pub(crate) has_ignored_purpose: bool,
     /// The options of the run; `None` for a report that was built through the public API.
     pub(crate) settings: Option<RunSettings>,
     pub(crate) gate: Option<SavedGate>,
@@ -84,17 +84,17 @@ pub(crate) struct RunReport {
     /// The arguments that make `plimsoll fix` read the same inputs and policies as this run. Each starts with a space.
     pub(crate) fix_arguments: String,
     /// The result of a dry run of `plimsoll fix`; `None` if no dry run was made.
-    pub(crate) rehearsal: Option<Rehearsal>,
+    pub(crate) rehearsal: Option<FixDryRun>,
 }
 
 impl RunReport {
     /// Returns true if the text format omits the details of findings unless the user requests them.
-    pub(crate) fn is_brief(&self) -> bool {
+    pub(crate) fn uses_brief_text(&self) -> bool {
         ruleset::should_print_brief_findings(self.ruleset)
     }
 
     /// Adds inputs that could not be read. The first `redis_input_count` of `diagnostics` may contain Redis.
-    pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], redis_input_count: usize) {
+    pub(crate) fn add_unreadable_inputs(&mut self, diagnostics: &[Diagnostic], redis_input_count: usize) {
         let (redis_inputs, others) = diagnostics.split_at(redis_input_count.min(diagnostics.len()));
         self.unreadable.splice(self.unread_redis..self.unread_redis, redis_inputs.iter().cloned());
         self.unreadable.extend_from_slice(others);
@@ -103,16 +103,20 @@ impl RunReport {
 
     /// Returns the action that a newer ruleset would give a finding; `None` unless it is stronger than the current
     /// action.
-    pub(super) fn newer_action(&self, checked: &CheckedFinding) -> Option<NewerAction> {
+    pub(super) fn find_stricter_action_of_newer_ruleset(&self, checked: &CheckedFinding) -> Option<NewerRulesetAction> {
         let finding = checked.finding();
-        if !checked.counts() || self.excluded.contains_key(&finding.workload.namespace) {
+        if !checked.is_unsuppressed() || self.excluded.contains_key(&finding.workload.namespace) {
             return None;
         }
-        checked.newer
+        checked.newer_action
     }
 
     /// Records the namespaces of workloads for which the webhook is never called.
-    pub(crate) fn find_excluded(&mut self, policies: &Policies, webhook_reach: &WebhookNamespaceSelectors) {
+    pub(crate) fn record_excluded_namespaces(
+        &mut self,
+        policies: &Policies,
+        webhook_reach: &WebhookNamespaceSelectors,
+    ) {
         for reported in &self.workloads {
             let namespace = &reported.workload.object.namespace;
             if let Some(reason) = webhook_reach.explain_namespace_exclusion(policies, namespace) {
@@ -122,58 +126,61 @@ impl RunReport {
     }
 
     /// Sets `restarts` on each finding whose fix restarts the Pods of its running workload.
-    pub(crate) fn find_restarts(&mut self) {
+    pub(crate) fn flag_fixes_that_restart_pods(&mut self) {
         for CheckedWorkload { workload, findings, .. } in &mut self.workloads {
             for finding in findings {
-                finding.restarts = finding.weighed.judged.patches.iter().any(|patch| patch.restarts(workload));
+                finding.restarts = finding.detailed.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }
 
     /// Sorts workloads with a fatal finding first and workloads that are scaled to zero last. The sort is stable.
-    pub(crate) fn put_fatal_first(&mut self) {
-        self.workloads.sort_by_cached_key(|reported| (reported.is_scaled_to_zero(), reported.find_fatal().is_none()));
+    pub(crate) fn sort_workloads_with_fatal_findings_first(&mut self) {
+        self.workloads
+            .sort_by_cached_key(|reported| (reported.is_scaled_to_zero(), reported.find_fatal_finding().is_none()));
     }
 
     /// Returns all findings: first the findings on workloads, then the findings on exceptions.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &CheckedFinding> {
+    pub(crate) fn all_findings(&self) -> impl Iterator<Item = &CheckedFinding> {
         self.workloads.iter().flat_map(|reported| &reported.findings).chain(&self.exceptions)
     }
 
     /// Lists each workload with its findings, numbered by their positions in [`Self::all_findings`].
-    pub(super) fn number_findings(&self) -> Vec<(&CheckedWorkload, Vec<Numbered<'_, CheckedFinding>>)> {
+    pub(super) fn list_numbered_findings_by_workload(
+        &self,
+    ) -> Vec<(&CheckedWorkload, Vec<Numbered<'_, CheckedFinding>>)> {
         let mut numbered = Vec::with_capacity(self.workloads.len());
         let mut first = 0;
         for workload in &self.workloads {
-            numbered.push((workload, number(&workload.findings, first)));
+            numbered.push((workload, attach_positions(&workload.findings, first)));
             first += workload.findings.len();
         }
         numbered
     }
 
     /// Returns the highest severity among the findings that fail the run.
-    pub(crate) fn find_highest(&self, gate: Gate) -> Option<Severity> {
-        self.all().filter(|finding| finding.fails(gate)).map(|finding| finding.finding().severity).max()
+    pub(crate) fn find_highest_failing_severity(&self, gate: Gate) -> Option<Severity> {
+        self.all_findings().filter(|finding| finding.fails_run(gate)).map(|finding| finding.finding().severity).max()
     }
 
-    pub(crate) fn counted(&self) -> impl Iterator<Item = &CheckedFinding> {
-        self.all().filter(|finding| finding.counts())
+    pub(crate) fn unsuppressed_findings(&self) -> impl Iterator<Item = &CheckedFinding> {
+        self.all_findings().filter(|finding| finding.is_unsuppressed())
     }
 
     /// Returns the number of unsuppressed findings that only report an unknown fact.
-    pub(crate) fn unknown(&self) -> usize {
-        self.counted().filter(|finding| finding.is_unknown()).count()
+    pub(crate) fn count_unknown_facts(&self) -> usize {
+        self.unsuppressed_findings().filter(|finding| finding.is_unknown_fact()).count()
     }
 
-    pub(crate) fn suppressed(&self) -> usize {
-        self.all().filter(|finding| !finding.counts()).count()
+    pub(crate) fn count_suppressed_findings(&self) -> usize {
+        self.all_findings().filter(|finding| !finding.is_unsuppressed()).count()
     }
 }
 
 /// The result of a dry run of `plimsoll fix`: the number of findings that the command would fix.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rehearsal {
+pub(crate) struct FixDryRun {
     pub(crate) count: usize,
     /// True if `plimsoll fix` needs `--suggested` to fix these findings.
-    pub(crate) are_suggested: bool,
+    pub(crate) needs_suggested_flag: bool,
 }

@@ -8,7 +8,7 @@ use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 use crate::rules::{Ruleset, Severity};
 
 /// The maximum number of policies that a description of the settings lists by name.
-const MAX_NAMED: usize = 5;
+const MAX_LISTED_POLICIES: usize = 5;
 
 /// The profile, ruleset, mode and policies of a run: the field `settings` of the JSON report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -72,41 +72,42 @@ impl RunSettings {
 
     /// Returns true if these settings can miss a risk of data loss: the ruleset does not recognise queues, or only the
     /// profile `baseline` applies, which allows unsaved data.
-    pub(super) fn misses_data_loss(&self) -> bool {
+    pub(super) fn can_miss_data_loss_risks(&self) -> bool {
         !should_infer_and_respect_server_purpose(self.newest_ruleset())
             || (self.policies.is_empty() && self.profile == "baseline")
     }
 
     /// Returns the line `Judged by …` that a command prints about these settings.
-    pub(crate) fn to_sentence(&self) -> String {
+    pub(crate) fn describe_as_sentence(&self) -> String {
         let options = self.forecast_options.as_ref();
         let forecast = options.map(|options| format!(" The forecast follows the cluster's webhook: {options}."));
-        format!("Judged by {}.{}", self.describe(), forecast.unwrap_or_default())
+        format!("Judged by {}.{}", self.describe_profile_and_policies(), forecast.unwrap_or_default())
     }
 
     /// Returns a phrase such as `profile resilient and ruleset 0.6 from plimsoll.toml`.
-    pub(crate) fn describe(&self) -> String {
+    pub(crate) fn describe_profile_and_policies(&self) -> String {
         let origin = |from: Option<&str>| from.map_or(" by default".to_owned(), |from| format!(" from {from}"));
         let is_shared = self.profile_from == self.ruleset_from;
         let of_profile = if is_shared { String::new() } else { origin(self.profile_from.as_deref()) + "," };
-        let (ruleset, of_ruleset) = (name_ruleset(self.ruleset.as_deref()), origin(self.ruleset_from.as_deref()));
+        let (ruleset, of_ruleset) =
+            (describe_optional_ruleset(self.ruleset.as_deref()), origin(self.ruleset_from.as_deref()));
         let mode = if self.mode == Mode::Enforce { String::new() } else { format!(", in mode {}", self.mode.name()) };
         let profile = format!("profile {}{of_profile} and {ruleset}{of_ruleset}{mode}", self.profile);
         let mut names = Vec::new();
         for policy in &self.policies {
-            names.push(format!("{} ({})", policy.name, name_ruleset(policy.ruleset.as_deref())));
+            names.push(format!("{} ({})", policy.name, describe_optional_ruleset(policy.ruleset.as_deref())));
         }
         match names.len() {
             0 => profile,
             1 => format!("policy {} where it matches, else by {profile}", names.concat()),
-            2..=MAX_NAMED => format!("policies {} where they match, else by {profile}", names.join(", ")),
+            2..=MAX_LISTED_POLICIES => format!("policies {} where they match, else by {profile}", names.join(", ")),
             count => format!("{count} policies where they match, else by {profile}"),
         }
     }
 
     /// Describes how these settings differ from `earlier`; `None` if they are equal. The place that set them is
     /// ignored.
-    pub(super) fn compare(&self, earlier: &Self) -> Option<String> {
+    pub(super) fn describe_difference_from(&self, earlier: &Self) -> Option<String> {
         let is_same = self.profile == earlier.profile && self.ruleset == earlier.ruleset && self.mode == earlier.mode;
         if is_same && self.policies == earlier.policies {
             return None;
@@ -117,12 +118,16 @@ impl RunSettings {
             .find(|now| earlier.policies.iter().any(|before| before.name == now.name && before != *now));
         Some(match edited {
             Some(policy) if is_same => format!("policy {} has changed", policy.name),
-            _ => format!("first {}; then {}", earlier.describe(), self.describe()),
+            _ => format!(
+                "first {}; then {}",
+                earlier.describe_profile_and_policies(),
+                self.describe_profile_and_policies()
+            ),
         })
     }
 }
 
-fn name_ruleset(ruleset: Option<&str>) -> String {
+fn describe_optional_ruleset(ruleset: Option<&str>) -> String {
     ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"))
 }
 
@@ -135,7 +140,7 @@ impl SavedGate {
     }
 
     /// Converts this to a `Gate`. A report that saved no gate gets the default, severity `low`.
-    pub(crate) fn gate(self) -> Gate {
+    pub(crate) fn to_gate(self) -> Gate {
         self.fail_on.map_or(Gate::Severity(self.threshold.unwrap_or(Severity::Low)), Gate::Action)
     }
 }
@@ -153,9 +158,9 @@ mod tests {
     #[test]
     fn reports_an_edited_policy_but_not_reordered_keys() {
         let before = settings_with_policy("{extends: production, priority: 1}");
-        assert_eq!(settings_with_policy("{priority: 1, extends: production}").compare(&before), None);
+        assert_eq!(settings_with_policy("{priority: 1, extends: production}").describe_difference_from(&before), None);
         assert_eq!(
-            settings_with_policy("{extends: cache, priority: 1}").compare(&before).unwrap(),
+            settings_with_policy("{extends: cache, priority: 1}").describe_difference_from(&before).unwrap(),
             "policy mine has changed"
         );
     }
@@ -164,8 +169,8 @@ mod tests {
     fn describes_the_origin_of_a_profile_but_ignores_it_in_comparisons() {
         let default = RunSettings::new(&Policies::profile("baseline").unwrap());
         let named = RunSettings { profile_from: Some("a.toml".to_owned()), ..default.clone() };
-        assert_eq!(default.describe(), "profile baseline and no ruleset by default");
-        assert_eq!(named.describe(), "profile baseline from a.toml, and no ruleset by default");
-        assert_eq!(named.compare(&default), None);
+        assert_eq!(default.describe_profile_and_policies(), "profile baseline and no ruleset by default");
+        assert_eq!(named.describe_profile_and_policies(), "profile baseline from a.toml, and no ruleset by default");
+        assert_eq!(named.describe_difference_from(&default), None);
     }
 }

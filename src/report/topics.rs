@@ -61,10 +61,10 @@ const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changi
     bounded and resilient limit output buffers under any ruleset (docs/rulesets.md).";
 
 /// A Markdown page of `plimsoll explain` about profiles or rulesets.
-pub(crate) struct Topic(pub(super) String);
+pub(crate) struct ExplainPage(pub(super) String);
 
-impl Topic {
-    pub(crate) fn profiles() -> Self {
+impl ExplainPage {
+    pub(crate) fn for_all_profiles() -> Self {
         let mut parts = vec![format!("## Profiles\n{ABOUT_PROFILES} `plimsoll explain NAME` lists the rules of one.")];
         for (name, summary) in PROFILES {
             parts.push(format!("## {name}\n{summary}"));
@@ -73,7 +73,7 @@ impl Topic {
     }
 
     /// Returns the page of the profile `name`. `policies` is that profile, loaded under the newest ruleset.
-    pub(crate) fn profile(name: &str, policies: &Policies) -> Self {
+    pub(crate) fn for_profile(name: &str, policies: &Policies) -> Self {
         let summary = PROFILES.iter().find(|(profile, _)| *profile == name).map_or("", |(_, summary)| summary);
         let policy = policies.of(&Target::namespace(""));
         let mut fixed = Vec::new();
@@ -96,7 +96,7 @@ impl Topic {
         ))
     }
 
-    pub(crate) fn rulesets() -> Self {
+    pub(crate) fn for_all_rulesets() -> Self {
         let newest = Ruleset::CURRENT;
         let mut parts = vec![format!(
             "## Rulesets\n{ABOUT_RULESETS}\n\nA new project should use {newest}. `plimsoll explain {newest}` lists the rules that it adds."
@@ -108,7 +108,7 @@ impl Topic {
     }
 
     /// Returns the page of a ruleset; `None` if this version of Plimsoll does not have that ruleset.
-    pub(crate) fn ruleset(ruleset: Ruleset) -> Option<Self> {
+    pub(crate) fn for_ruleset(ruleset: Ruleset) -> Option<Self> {
         let (_, summary) = RULESETS.iter().find(|(known, _)| *known == ruleset)?;
         let added: Vec<&str> = rules::all().iter().filter(|rule| rule.since == ruleset.0).map(|rule| rule.id).collect();
         let added = if added.is_empty() { "None.".to_owned() } else { added.join(", ") };

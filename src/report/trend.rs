@@ -4,8 +4,8 @@ use jiff::Timestamp;
 
 use super::difference::{DiffStatus, Difference};
 use super::saved::{BySeverity, SavedReport};
-use super::summary::{Concern, count_totals, list_standings};
-use super::tally::{Counts, Tally};
+use super::summary::{Concern, count_workloads_by_concern, summarise_workloads};
+use super::tally::{DisplayedFindingCounts, FindingCounter};
 
 /// The counts of one report in a series of reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,11 +33,12 @@ impl TrendPoint {
         for report in reports {
             let difference = before.map(|before| Difference::new(before, report));
             let count = |status| difference.as_ref().map(|difference| difference.of(status).count());
-            let Counts { known, unknown } = Tally::new(report).count_all();
+            let DisplayedFindingCounts { known, unknown } = FindingCounter::new(report).count_all_findings();
             points.push(Self {
                 time: report.time,
                 workloads: report.summary.workloads,
-                deadly: count_totals(report, &list_standings(report)).count(Concern::OutOfMemory),
+                deadly: count_workloads_by_concern(report, &summarise_workloads(report))
+                    .count_workloads_with(Concern::OutOfMemory),
                 findings: BySeverity { info: known.info + unknown, ..known },
                 new: count(DiffStatus::New),
                 fixed: count(DiffStatus::Fixed),

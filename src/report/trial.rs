@@ -17,7 +17,7 @@ pub struct Trial {
 }
 
 /// A `plimsoll try` run, with the settings that its text output mentions.
-pub(crate) struct TrialStory<'a> {
+pub(crate) struct TrialWithSettings<'a> {
     pub(crate) trial: &'a Trial,
     /// The ruleset under which the built-in demo release is applied with a stricter profile.
     pub(crate) demo_ruleset: Ruleset,

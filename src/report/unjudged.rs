@@ -12,31 +12,35 @@ pub(crate) enum Strictness {
 }
 
 impl RunReport {
-    pub(crate) fn add_unjudged(&mut self, inputs: Vec<UnjudgedInput>) {
+    pub(crate) fn add_unjudged_inputs(&mut self, inputs: Vec<UnjudgedInput>) {
         self.passed_over += inputs.len();
         self.unjudged.extend(inputs);
     }
 
     /// Returns true if the run fails for anything that it could not read, judge or determine.
-    pub(crate) fn fails_as_incomplete(&self, strictness: Strictness) -> bool {
-        if self.unread_redis > 0 || self.unjudged.iter().any(|input| self.fails_for(input, strictness)) {
+    pub(crate) fn should_fail_as_incomplete(&self, strictness: Strictness) -> bool {
+        if self.unread_redis > 0
+            || self.unjudged.iter().any(|input| self.should_fail_for_unjudged_input(input, strictness))
+        {
             return true;
         }
-        let has_unknown = self.counted().any(|finding| finding.is_unknown() && !finding.is_advisory());
+        let has_unknown = self
+            .unsuppressed_findings()
+            .any(|finding| finding.is_unknown_fact() && !finding.is_exempt_from_failing_run());
         strictness == Strictness::Strict && (has_unknown || !self.unreadable.is_empty())
     }
 
-    pub(super) fn fails_for(&self, input: &UnjudgedInput, strictness: Strictness) -> bool {
+    pub(super) fn should_fail_for_unjudged_input(&self, input: &UnjudgedInput, strictness: Strictness) -> bool {
         match strictness {
             Strictness::Strict if input.is_unchanged() && input.is_server() => true,
             Strictness::Strict => input.since == Ruleset::FIRST || self.ruleset >= Some(input.since),
-            Strictness::Usual => self.misses_server(input) && self.ruleset >= Some(input.ruleset_to_fail()),
+            Strictness::Usual => self.may_miss_redis_server_in(input) && self.ruleset >= Some(input.ruleset_to_fail()),
         }
     }
 
     /// Returns true if an unjudged input probably contains a Redis server that the findings miss. This is false in an
     /// audit, which sees the workloads that such an input creates.
-    pub(super) fn misses_server(&self, input: &UnjudgedInput) -> bool {
+    pub(super) fn may_miss_redis_server_in(&self, input: &UnjudgedInput) -> bool {
         input.is_server() && !input.is_unchanged() && self.triage.is_none()
     }
 }
@@ -59,9 +63,9 @@ mod tests {
             ("0.5", "0.5", true, true),
         ] {
             let mut report = RunReport { ruleset: named.parse().ok(), ..RunReport::default() };
-            report.add_unjudged(vec![UnjudgedInput::unsupported(Diagnostic::default(), since.parse().unwrap())]);
-            assert_eq!(report.fails_as_incomplete(Strictness::Usual), usual, "{since} under {named}");
-            assert_eq!(report.fails_as_incomplete(Strictness::Strict), strict, "{since} under {named}");
+            report.add_unjudged_inputs(vec![UnjudgedInput::unsupported(Diagnostic::default(), since.parse().unwrap())]);
+            assert_eq!(report.should_fail_as_incomplete(Strictness::Usual), usual, "{since} under {named}");
+            assert_eq!(report.should_fail_as_incomplete(Strictness::Strict), strict, "{since} under {named}");
         }
     }
 }

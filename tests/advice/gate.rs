@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::inputs::{Input, PROFILES, Setting, list_examples, list_files};
 use super::outcome::{State, averts};
 use super::walk::{apply, shape_of};
-use crate::change::{RandomPlaces, judge_edit, list_new_findings};
+use crate::change::{RandomFieldDetector, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust, FixableFinding};
 use crate::policy::Policies;
 use crate::purpose::Purpose;
@@ -35,7 +35,9 @@ fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Find
     let mut found: Vec<DetailedFinding> = Vec::new();
     for old in &olds {
         let Some(new) = news.iter().find(|new| new.workload.object == old.workload.object) else { continue };
-        found.extend(judge_edit(old, new, &RandomPlaces::default(), policies).into_iter().flat_map(|edit| edit.harms));
+        found.extend(
+            judge_edit(old, new, &RandomFieldDetector::default(), policies).into_iter().flat_map(|edit| edit.harms),
+        );
         found.extend(list_new_findings(old, new, policies));
     }
     found.retain(|found| found.judged.suppressed_by.is_none() && found.judged.finding.severity >= Severity::Medium);

@@ -42,7 +42,7 @@ fn pull_chart(folder: &Path) {
 #[test]
 fn each_command_uses_the_entry() {
     if let Ok(command) = env::var(COMMAND) {
-        crate::cli::run_with(["plimsoll"].into_iter().chain(command.split(' ')).map(Into::into).collect());
+        crate::cli::run_with_arguments(["plimsoll"].into_iter().chain(command.split(' ')).map(Into::into).collect());
         return;
     }
     let tools: PathBuf = match client("helm") {

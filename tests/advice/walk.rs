@@ -11,8 +11,8 @@ use super::keys::ProvedKeys;
 use super::outcome::{Outcome, State};
 use super::servers::Configurations;
 use crate::engine::{Alternative, FixTrust, FixableFinding};
-use crate::fix::apply::{self, list_new_objects};
-use crate::fix::round::{Due, Round};
+use crate::fix::apply::{self, list_objects_created_by_edits};
+use crate::fix::round::{FixRound, PendingFileFix};
 use crate::kubernetes::{ObjectRef, Quantity, scalar_to_string};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
@@ -125,13 +125,13 @@ pub(super) fn apply(
     policies: &Policies,
 ) -> Option<Vec<Value>> {
     let set = workload.set();
-    let due = [Due {
+    let due = [PendingFileFix {
         workload,
         owner: set.find_id(workload, workload.name())?,
         fixable: advised.clone(),
         chosen: alternative.clone(),
     }];
-    let edited = apply::apply(&mut Round::new(set, policies, workloads, &due), &due[0]);
+    let edited = apply::apply_chosen_alternative(&mut FixRound::new(set, policies, workloads, &due), &due[0]);
     let has_directive = alternative.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     assert!(edited.is_some() || has_directive, "{} has no place for: {}", workload.name(), alternative.description);
     let edited = edited?;
@@ -140,7 +140,7 @@ pub(super) fn apply(
         let changed = edited.iter().find(|edited| ObjectRef::of(&edited.object) == *name);
         objects.push(Value::clone(changed.map_or(object, |changed| &changed.object)));
     }
-    objects.extend(list_new_objects(&alternative.edits).into_iter().cloned());
+    objects.extend(list_objects_created_by_edits(&alternative.edits).into_iter().cloned());
     Some(objects)
 }
 

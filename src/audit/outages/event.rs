@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::audit::pods::read_time;
 use crate::kubernetes::{ObjectRef, text_at};
 
-const TIMES: [&str; 6] = [
+const TIMESTAMP_POINTERS: [&str; 6] = [
     "/firstTimestamp",
     "/lastTimestamp",
     "/eventTime",
@@ -20,16 +20,16 @@ pub(super) struct Event {
     uid: String,
     pub(super) reason: String,
     /// The Event's raw message, which may contain a password.
-    pub(super) note: String,
-    pub(super) first: Timestamp,
-    pub(super) last: Timestamp,
+    pub(super) message: String,
+    pub(super) first_seen: Timestamp,
+    pub(super) last_seen: Timestamp,
 }
 
 impl Event {
-    pub(super) fn read(event: &Value) -> Option<Self> {
+    pub(super) fn from_json(event: &Value) -> Option<Self> {
         let object = event.get("involvedObject").or_else(|| event.get("regarding"))?;
         let namespace = text_at(event, "/metadata/namespace");
-        let times = TIMES.iter().filter_map(|pointer| read_time(event, pointer));
+        let times = TIMESTAMP_POINTERS.iter().filter_map(|pointer| read_time(event, pointer));
         let created = read_time(event, "/metadata/creationTimestamp");
         Some(Self {
             regarding: ObjectRef::new(
@@ -40,15 +40,15 @@ impl Event {
             ),
             uid: text_at(object, "/uid").to_owned(),
             reason: text_at(event, "/reason").to_owned(),
-            note: [text_at(event, "/message"), text_at(event, "/note")].concat(),
-            first: times.clone().min().or(created)?,
-            last: times.max().or(created)?,
+            message: [text_at(event, "/message"), text_at(event, "/note")].concat(),
+            first_seen: times.clone().min().or(created)?,
+            last_seen: times.max().or(created)?,
         })
     }
 
     /// Returns true if the Event is about `object`, and not about a deleted object of the same name. The namespaces
     /// must already match.
-    pub(super) fn is_about(&self, object: &Value) -> bool {
+    pub(super) fn is_about_object(&self, object: &Value) -> bool {
         let uid = text_at(object, "/metadata/uid");
         self.regarding.name == text_at(object, "/metadata/name")
             && self.regarding.kind == text_at(object, "/kind")

@@ -6,21 +6,22 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::event::Event;
-use super::evidence::Evidence;
+use super::evidence::OutageEvidence;
 use super::readiness::{
-    creation_time, has_long_crash_loop, is_recent, met_condition, transition_time, unmet_condition, unready_since,
+    creation_time, find_false_or_unknown_condition, find_true_condition, has_long_crash_loop, is_within_grace_period,
+    last_transition_time, unready_since,
 };
-use super::reason::{Reason, UnreadyPod};
-use super::subject::Subject;
+use super::reason::{OutageReason, UnreadyPod};
+use super::subject::MonitoredWorkload;
 use crate::kubernetes::{
     find_controller_owner, is_being_deleted, list_possible_owning_workloads, string_in_map, text_at,
 };
-use crate::report::{Obstacle, counted};
+use crate::report::{ReadinessBlocker, format_count_with_noun};
 
 /// Pods of a workload that are missing or not ready, for one kind of reason.
 #[derive(Debug, Clone)]
 pub(in crate::audit) struct Outage {
-    pub(in crate::audit) obstacle: Obstacle,
+    pub(in crate::audit) cause: ReadinessBlocker,
     /// True if the workload has no ready Pod.
     pub(in crate::audit) is_down: bool,
     pub(in crate::audit) since: Option<Timestamp>,
@@ -30,73 +31,76 @@ pub(in crate::audit) struct Outage {
 }
 
 /// A workload with its current Pods and the number of them that are ready.
-struct Census<'a> {
-    subject: &'a Subject,
-    evidence: &'a Evidence,
+struct WorkloadHealth<'a> {
+    subject: &'a MonitoredWorkload,
+    evidence: &'a OutageEvidence,
     pods: Vec<&'a Value>,
     ready: u64,
 }
 
-pub(in crate::audit) fn find_outages(subject: &Subject, evidence: &Evidence) -> Vec<Outage> {
-    let health = Census::take(subject, evidence);
-    let mut outages = health.find_unready();
-    outages.extend(health.find_refused());
+pub(in crate::audit) fn find_outages(subject: &MonitoredWorkload, evidence: &OutageEvidence) -> Vec<Outage> {
+    let health = WorkloadHealth::new(subject, evidence);
+    let mut outages = health.find_unready_pod_outages();
+    outages.extend(health.find_pod_creation_outage());
     if outages.is_empty() {
-        outages.extend(health.find_unmade().or_else(|| health.find_missing()));
+        outages.extend(health.find_idle_operator_outage().or_else(|| health.find_unexplained_outage()));
     }
     outages
 }
 
-impl<'a> Census<'a> {
-    fn take(subject: &'a Subject, evidence: &'a Evidence) -> Self {
-        let mut pods: Vec<&Value> = evidence.pods_of(subject).collect();
+impl<'a> WorkloadHealth<'a> {
+    fn new(subject: &'a MonitoredWorkload, evidence: &'a OutageEvidence) -> Self {
+        let mut pods: Vec<&Value> = evidence.pods_of_workload(subject).collect();
         // Finished Pods are skipped: their controller replaces them, but may not delete them.
         pods.retain(|pod| {
             find_controller_owner(pod).is_none()
                 || !matches!(text_at(pod, "/status/phase"), "Failed" | "Succeeded")
                 || is_being_deleted(pod)
         });
-        if count(pods.iter().filter(|pod| !is_being_deleted(pod))) >= subject.desired {
+        if count_as_u64(pods.iter().filter(|pod| !is_being_deleted(pod))) >= subject.desired_pods {
             pods.retain(|pod| !is_being_deleted(pod));
         }
         let ready = if pods.is_empty() {
-            subject.ready_in_status()
+            subject.count_ready_pods_in_status()
         } else {
-            count(pods.iter().filter(|pod| unready_since(pod, evidence.node_of(pod)).is_none()))
+            count_as_u64(pods.iter().filter(|pod| unready_since(pod, evidence.find_node_of_pod(pod)).is_none()))
         };
         Self { subject, evidence, pods, ready }
     }
 
-    fn is_recent(&self, time: Option<Timestamp>) -> bool {
-        time.is_some_and(|time| is_recent(time, self.evidence.now))
+    fn is_within_grace_period(&self, time: Option<Timestamp>) -> bool {
+        time.is_some_and(|time| is_within_grace_period(time, self.evidence.now))
     }
 
     /// Returns one outage for each kind of cause that has kept Pods unready past the grace period.
-    fn find_unready(&self) -> Vec<Outage> {
+    fn find_unready_pod_outages(&self) -> Vec<Outage> {
         let mut overdue = Vec::new();
         for pod in &self.pods {
-            let Some(since) = unready_since(pod, self.evidence.node_of(pod)) else { continue };
-            if (!self.is_recent(Some(since)) || has_long_crash_loop(pod)) && !self.is_being_replaced(pod) {
+            let Some(since) = unready_since(pod, self.evidence.find_node_of_pod(pod)) else { continue };
+            if (!self.is_within_grace_period(Some(since)) || has_long_crash_loop(pod)) && !self.is_being_replaced(pod) {
                 overdue.push(UnreadyPod { pod, since, evidence: self.evidence });
             }
         }
         overdue.sort_by_key(|unready| unready.since);
-        let mut by_cause: BTreeMap<Obstacle, Vec<&UnreadyPod>> = BTreeMap::new();
+        let mut by_cause: BTreeMap<ReadinessBlocker, Vec<&UnreadyPod>> = BTreeMap::new();
         for unready in &overdue {
-            by_cause.entry(unready.explain().obstacle).or_default().push(unready);
+            by_cause.entry(unready.find_reason().cause).or_default().push(unready);
         }
-        by_cause.values().filter_map(|same_cause| self.describe_unready(same_cause)).collect()
+        by_cause.values().filter_map(|same_cause| self.build_outage_for_unready_pods(same_cause)).collect()
     }
 
     /// Returns true if a rollout has just created a Pod of a different revision than `pod`.
     fn is_being_replaced(&self, pod: &Value) -> bool {
-        self.pods.iter().any(|other| self.is_recent(creation_time(other)) && revision(other) != revision(pod))
+        self.pods.iter().any(|other| {
+            self.is_within_grace_period(creation_time(other)) && read_pod_revision(other) != read_pod_revision(pod)
+        })
     }
 
-    fn describe_unready(&self, pods_with_same_cause: &[&UnreadyPod]) -> Option<Outage> {
+    fn build_outage_for_unready_pods(&self, pods_with_same_cause: &[&UnreadyPod]) -> Option<Outage> {
         let first = pods_with_same_cause.first()?;
-        let is_newer =
-            |other: &&Value| revision(other) != revision(first.pod) && creation_time(other) <= creation_time(first.pod);
+        let is_newer = |other: &&Value| {
+            read_pod_revision(other) != read_pod_revision(first.pod) && creation_time(other) <= creation_time(first.pod)
+        };
         let rollout = if self.ready > 0 && self.pods.iter().any(is_newer) { "the rollout is stuck: " } else { "" };
         let others = if pods_with_same_cause.len() > 1 {
             format!(", like {} more,", pods_with_same_cause.len() - 1)
@@ -106,46 +110,51 @@ impl<'a> Census<'a> {
         let symptom = format!("{rollout}Pod {}{others} has not been ready", text_at(first.pod, "/metadata/name"));
         let pods =
             pods_with_same_cause.iter().map(|unready| text_at(unready.pod, "/metadata/name").to_owned()).collect();
-        Some(Outage { pods, ..self.new_outage(&symptom, Some(first.since), &first.explain()) })
+        Some(Outage { pods, ..self.new_outage(&symptom, Some(first.since), &first.find_reason()) })
     }
 
     /// Returns an outage if the API server rejects the workload's Pods, for example for a quota, Pod Security or a
     /// webhook.
-    fn find_refused(&self) -> Option<Outage> {
+    fn find_pod_creation_outage(&self) -> Option<Outage> {
         let stored = self.subject.stored.as_deref()?;
-        let (since, message) = if let Some(failure) = met_condition(stored, "ReplicaFailure") {
-            (transition_time(failure), text_at(failure, "/message"))
+        let (since, message) = if let Some(failure) = find_true_condition(stored, "ReplicaFailure") {
+            (last_transition_time(failure), text_at(failure, "/message"))
         } else {
-            let refusals = self.list_refusals();
-            let latest = *refusals.iter().max_by_key(|event| event.last)?;
-            (refusals.iter().map(|event| event.first).min(), latest.note.as_str())
+            let refusals = self.list_failed_create_events();
+            let latest = *refusals.iter().max_by_key(|event| event.last_seen)?;
+            (refusals.iter().map(|event| event.first_seen).min(), latest.message.as_str())
         };
-        if self.is_recent(since) || self.pods.iter().any(|pod| self.is_recent(creation_time(pod))) {
+        if self.is_within_grace_period(since)
+            || self.pods.iter().any(|pod| self.is_within_grace_period(creation_time(pod)))
+        {
             return None;
         }
         Some(self.new_outage(
             "a Pod has been missing",
             since,
-            &Reason::new(Obstacle::Creation, "it can't be created", message),
+            &OutageReason::new(ReadinessBlocker::Creation, "it can't be created", message),
         ))
     }
 
     /// Lists the `FailedCreate` Events since the last Pod was created; empty if no Pod is missing.
-    fn list_refusals(&self) -> Vec<&'a Event> {
-        if count(self.pods.iter()) >= self.subject.desired || self.ready >= self.subject.desired {
+    fn list_failed_create_events(&self) -> Vec<&'a Event> {
+        if count_as_u64(self.pods.iter()) >= self.subject.desired_pods || self.ready >= self.subject.desired_pods {
             return Vec::new();
         }
-        let created = self.events().filter(|event| event.reason == "SuccessfulCreate").map(|event| event.last);
+        let created =
+            self.list_workload_events().filter(|event| event.reason == "SuccessfulCreate").map(|event| event.last_seen);
         let last_created = self.pods.iter().filter_map(|pod| creation_time(pod)).chain(created).max();
-        self.events().filter(|event| event.reason == "FailedCreate" && Some(event.last) >= last_created).collect()
+        self.list_workload_events()
+            .filter(|event| event.reason == "FailedCreate" && Some(event.last_seen) >= last_created)
+            .collect()
     }
 
     /// Lists the Events of the workload and of its ReplicaSets.
-    fn events(&self) -> impl Iterator<Item = &'a Event> + use<'a> {
-        let Subject { name, stored, .. } = self.subject;
-        self.evidence.events_in(&name.namespace).iter().filter(move |event| {
+    fn list_workload_events(&self) -> impl Iterator<Item = &'a Event> + use<'a> {
+        let MonitoredWorkload { name, stored, .. } = self.subject;
+        self.evidence.events_in_namespace(&name.namespace).iter().filter(move |event| {
             if event.regarding.kind == name.kind {
-                return stored.as_ref().is_some_and(|stored| event.is_about(stored));
+                return stored.as_ref().is_some_and(|stored| event.is_about_object(stored));
             }
             event.regarding.name.starts_with(&name.name)
                 && list_possible_owning_workloads(&event.regarding).contains(name)
@@ -153,80 +162,90 @@ impl<'a> Census<'a> {
     }
 
     /// Returns an outage if an operator has created neither a workload nor a Pod for its custom resource.
-    fn find_unmade(&self) -> Option<Outage> {
-        let Subject { resource, name, stored, .. } = self.subject;
+    fn find_idle_operator_outage(&self) -> Option<Outage> {
+        let MonitoredWorkload { resource, name, stored, .. } = self.subject;
         let created = creation_time(resource)?;
         // Another version of the operator may give its workloads other names.
         let has_pod = self
             .evidence
-            .pod_names(&name.namespace)?
+            .pod_names_in_namespace(&name.namespace)?
             .iter()
             .any(|pod| pod.contains(text_at(resource, "/metadata/name")));
-        if stored.is_some() || has_pod || !self.pods.is_empty() || self.is_recent(Some(created)) {
+        if stored.is_some() || has_pod || !self.pods.is_empty() || self.is_within_grace_period(Some(created)) {
             return None;
         }
-        let reason = Reason::new(Obstacle::Operator, "its operator may not be running, or may refuse it", "");
+        let reason =
+            OutageReason::new(ReadinessBlocker::Operator, "its operator may not be running, or may refuse it", "");
         Some(self.new_outage("the resource has no Pod", None, &reason))
     }
 
     /// Returns an outage if the workload's status lacks ready Pods, although no Pod and no Event shows a cause.
-    fn find_missing(&self) -> Option<Outage> {
+    fn find_unexplained_outage(&self) -> Option<Outage> {
         let subject = self.subject;
         let stored = subject.stored.as_deref()?;
-        let since = unmet_condition(stored, "Available").and_then(transition_time);
+        let since = find_false_or_unknown_condition(stored, "Available").and_then(last_transition_time);
         if subject.name.kind == "Pod"
-            || !subject.is_observed()
-            || self.ready >= subject.desired
-            || self.is_recent(since)
-            || self.is_recent(Some(creation_time(stored)?))
-            || self.is_advancing()
+            || !subject.is_current_generation_observed()
+            || self.ready >= subject.desired_pods
+            || self.is_within_grace_period(since)
+            || self.is_within_grace_period(Some(creation_time(stored)?))
+            || self.is_controller_still_working()
         {
             return None;
         }
-        if subject.pods_in_status().max(count(self.pods.iter())) < subject.desired
-            && self.ready >= subject.pods_in_status()
+        if subject.count_pods_in_status().max(count_as_u64(self.pods.iter())) < subject.desired_pods
+            && self.ready >= subject.count_pods_in_status()
         {
-            let reason = Reason::new(Obstacle::Creation, "no Event that was read says why", "");
+            let reason = OutageReason::new(ReadinessBlocker::Creation, "no Event that was read says why", "");
             return Some(self.new_outage("its controller has not created a missing Pod", since, &reason));
         }
-        let reason = Reason::new(Obstacle::Unknown, "its Pods were not read", "");
+        let reason = OutageReason::new(ReadinessBlocker::Unknown, "its Pods were not read", "");
         Some(self.new_outage("the workload has been unavailable", Some(since?), &reason))
     }
 
     /// Returns true if the workload's controller is waiting for a new Pod, has just acted, or is retrying to create a
     /// Pod.
-    fn is_advancing(&self) -> bool {
+    fn is_controller_still_working(&self) -> bool {
         let is_step = |event: &Event| {
             ["SuccessfulCreate", "SuccessfulDelete", "ScalingReplicaSet"].contains(&event.reason.as_str())
         };
-        self.ready < count(self.pods.iter())
-            || self.pods.iter().any(|pod| self.is_recent(met_condition(pod, "Ready").and_then(transition_time)))
-            || self.events().any(|event| is_step(event) && self.is_recent(Some(event.last)))
-            || !self.list_refusals().is_empty()
-            || self.subject.stored.as_ref().is_some_and(|stored| met_condition(stored, "ReplicaFailure").is_some())
+        self.ready < count_as_u64(self.pods.iter())
+            || self.pods.iter().any(|pod| {
+                self.is_within_grace_period(find_true_condition(pod, "Ready").and_then(last_transition_time))
+            })
+            || self
+                .list_workload_events()
+                .any(|event| is_step(event) && self.is_within_grace_period(Some(event.last_seen)))
+            || !self.list_failed_create_events().is_empty()
+            || self
+                .subject
+                .stored
+                .as_ref()
+                .is_some_and(|stored| find_true_condition(stored, "ReplicaFailure").is_some())
     }
 
-    fn new_outage(&self, symptom: &str, since: Option<Timestamp>, reason: &Reason) -> Outage {
-        let desired = counted(usize::try_from(self.subject.desired).unwrap_or(usize::MAX), "Pod");
-        let duration =
-            since.map(|since| describe_duration(self.evidence.now.as_second() - since.as_second())).unwrap_or_default();
+    fn new_outage(&self, symptom: &str, since: Option<Timestamp>, reason: &OutageReason) -> Outage {
+        let desired = format_count_with_noun(usize::try_from(self.subject.desired_pods).unwrap_or(usize::MAX), "Pod");
+        let duration = since
+            .map(|since| format_duration_suffix(self.evidence.now.as_second() - since.as_second()))
+            .unwrap_or_default();
         let message = format!("{} of {desired} ready; {symptom}{duration}: {}", self.ready, reason.text);
-        Outage { obstacle: reason.obstacle, is_down: self.ready == 0, since, pods: Vec::new(), message }
+        Outage { cause: reason.cause, is_down: self.ready == 0, since, pods: Vec::new(), message }
     }
 }
 
-fn count<T>(items: impl Iterator<Item = T>) -> u64 {
+fn count_as_u64<T>(items: impl Iterator<Item = T>) -> u64 {
     u64::try_from(items.count()).unwrap_or(u64::MAX)
 }
 
 /// Returns an identifier that all Pods of one Pod template share: the revision hash, or else the owner's name.
-fn revision(pod: &Value) -> Option<String> {
+fn read_pod_revision(pod: &Value) -> Option<String> {
     let label = string_in_map(pod, "/metadata/labels", "controller-revision-hash");
     label.map(str::to_owned).or_else(|| Some(find_controller_owner(pod)?.name))
 }
 
 /// Formats a duration as a message suffix such as ` for 2 hours`; empty below about two minutes.
-fn describe_duration(seconds: i64) -> String {
+fn format_duration_suffix(seconds: i64) -> String {
     match (seconds + 30) / 60 {
         ..2 => String::new(),
         minutes @ 2..110 => format!(" for {minutes} minutes"),

@@ -10,7 +10,7 @@ mod readiness;
 mod reason;
 mod subject;
 
-pub(crate) use self::evidence::Evidence;
+pub(crate) use self::evidence::OutageEvidence;
 pub(super) use self::find::{Outage, find_outages};
-pub(super) use self::readiness::is_recent;
-pub(crate) use self::subject::Subject;
+pub(super) use self::readiness::is_within_grace_period;
+pub(crate) use self::subject::MonitoredWorkload;

@@ -11,7 +11,7 @@ const GRACE_SECONDS: i64 = 5 * 60;
 /// The number of restarts after which the kubelet's back-off delays add up to more than `GRACE_SECONDS`.
 const GRACE_RESTARTS: u64 = 5;
 
-pub(in crate::audit) fn is_recent(time: Timestamp, now: Timestamp) -> bool {
+pub(in crate::audit) fn is_within_grace_period(time: Timestamp, now: Timestamp) -> bool {
     now.as_second() - time.as_second() < GRACE_SECONDS
 }
 
@@ -19,19 +19,19 @@ pub(super) fn creation_time(object: &Value) -> Option<Timestamp> {
     read_time(object, "/metadata/creationTimestamp")
 }
 
-pub(super) fn transition_time(condition: &Value) -> Option<Timestamp> {
+pub(super) fn last_transition_time(condition: &Value) -> Option<Timestamp> {
     read_time(condition, "/lastTransitionTime")
 }
 
 /// Returns the status condition of this type if its status is `True`.
-pub(super) fn met_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+pub(super) fn find_true_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
     array_at(object, "/status/conditions")
         .iter()
         .find(|entry| entry["type"] == condition_type && entry["status"] == "True")
 }
 
 /// Returns the status condition of this type if its status is `False` or `Unknown`.
-pub(super) fn unmet_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+pub(super) fn find_false_or_unknown_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
     array_at(object, "/status/conditions")
         .iter()
         .find(|entry| entry["type"] == condition_type && entry["status"] != "True")
@@ -44,7 +44,7 @@ pub(super) fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
 
 /// Returns the time since which a Pod has not been ready; `None` if it is ready or its status has no such time.
 pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timestamp> {
-    let unready = unmet_condition(pod, "Ready").and_then(transition_time);
+    let unready = find_false_or_unknown_condition(pod, "Ready").and_then(last_transition_time);
     if let Some(deadline) = read_time(pod, "/metadata/deletionTimestamp") {
         // A Pod that was ready when it was deleted may use its whole grace period.
         let grace = json::at(pod, "/metadata/deletionGracePeriodSeconds").and_then(Value::as_i64).unwrap_or(0);
@@ -55,10 +55,14 @@ pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timesta
         return unready;
     }
     if matches!(text_at(pod, "/status/phase"), "Pending" | "Failed" | "Unknown") {
-        return unmet_condition(pod, "PodScheduled").and_then(transition_time).or_else(|| creation_time(pod));
+        return find_false_or_unknown_condition(pod, "PodScheduled")
+            .and_then(last_transition_time)
+            .or_else(|| creation_time(pod));
     }
     // If a node stops responding, its Pods may still have a stale `Ready` status, so the node's condition decides.
-    unmet_condition(node?, "Ready").filter(|ready| ready["status"] == "Unknown").and_then(transition_time)
+    find_false_or_unknown_condition(node?, "Ready")
+        .filter(|ready| ready["status"] == "Unknown")
+        .and_then(last_transition_time)
 }
 
 /// Returns true if a container has been crash-looping for longer than the grace period. Restarts are counted because

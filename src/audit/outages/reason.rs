@@ -7,33 +7,33 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::event::Event;
-use super::evidence::Evidence;
-use super::readiness::{container_statuses, met_condition, unmet_condition};
+use super::evidence::OutageEvidence;
+use super::readiness::{container_statuses, find_false_or_unknown_condition, find_true_condition};
 use crate::audit::pods::{read_start_error, read_time};
-use crate::audit::quote::{find_error_code, quote};
+use crate::audit::quote::{find_redis_error_code, truncate_before_secrets};
 use crate::kubernetes::{array_at, is_being_deleted, text_at};
-use crate::report::Obstacle;
+use crate::report::ReadinessBlocker;
 
 /// The phrases at which the scheduler's message is cut off: the rest only states that preemption would not help.
-const SCHEDULER_TAILS: [&str; 2] = [" no new claims to deallocate", " preemption: "];
+const SCHEDULER_MESSAGE_CUTOFFS: [&str; 2] = [" no new claims to deallocate", " preemption: "];
 const SANDBOX_EVENTS: [&str; 3] = ["FailedCreatePodSandBox", "FailedCreatePodContainer", "NetworkNotReady"];
 /// The longest interval, in seconds, at which Kubernetes repeats the Event of an ongoing failure.
 const REPEAT_SECONDS: i64 = 10 * 60;
 
-pub(super) struct Reason {
-    pub(super) obstacle: Obstacle,
+pub(super) struct OutageReason {
+    pub(super) cause: ReadinessBlocker,
     pub(super) text: String,
 }
 
-impl Reason {
+impl OutageReason {
     /// Builds the text from Plimsoll's summary and a message of Kubernetes, which may be empty.
-    pub(super) fn new(obstacle: Obstacle, summary: &str, kubernetes_message: &str) -> Self {
+    pub(super) fn new(obstacle: ReadinessBlocker, summary: &str, kubernetes_message: &str) -> Self {
         let text = if kubernetes_message.is_empty() {
-            quote(summary)
+            truncate_before_secrets(summary)
         } else {
-            format!("{}: {}", quote(summary), quote(kubernetes_message))
+            format!("{}: {}", truncate_before_secrets(summary), truncate_before_secrets(kubernetes_message))
         };
-        Self { obstacle, text }
+        Self { cause: obstacle, text }
     }
 }
 
@@ -41,99 +41,112 @@ impl Reason {
 pub(super) struct UnreadyPod<'a> {
     pub(super) pod: &'a Value,
     pub(super) since: Timestamp,
-    pub(super) evidence: &'a Evidence,
+    pub(super) evidence: &'a OutageEvidence,
 }
 
 impl UnreadyPod<'_> {
     /// Returns the reason why the Pod is unready, from the first step of its lifecycle that fails.
-    pub(super) fn explain(&self) -> Reason {
-        self.explain_node()
-            .or_else(|| self.explain_end())
-            .or_else(|| self.explain_scheduling())
-            .or_else(|| self.explain_setup())
-            .or_else(|| self.explain_containers())
-            .unwrap_or_else(|| self.explain_conditions())
+    pub(super) fn find_reason(&self) -> OutageReason {
+        self.explain_node_failure()
+            .or_else(|| self.explain_termination_or_eviction())
+            .or_else(|| self.explain_scheduling_failure())
+            .or_else(|| self.explain_volume_or_sandbox_failure())
+            .or_else(|| self.explain_unready_container())
+            .unwrap_or_else(|| self.explain_from_ready_condition())
     }
 
     /// Lists the Pod's Events with these reasons since it became unready, the latest first. The minute before is
     /// included, because the Event of a cause precedes the change of status.
-    fn events(&self, reasons: &[&str]) -> Vec<&Event> {
-        let mut events = self.evidence.events_on(self.pod, reasons);
-        events.retain(|event| event.last.as_second() + 60 >= self.since.as_second());
+    fn list_events_since_unready(&self, reasons: &[&str]) -> Vec<&Event> {
+        let mut events = self.evidence.list_events_with_reasons(self.pod, reasons);
+        events.retain(|event| event.last_seen.as_second() + 60 >= self.since.as_second());
         events
     }
 
-    fn explain_node(&self) -> Option<Reason> {
+    fn explain_node_failure(&self) -> Option<OutageReason> {
         let name = text_at(self.pod, "/spec/nodeName");
         if name.is_empty() {
             return None;
         }
         let mut message = "";
-        let state = if let Some(node) = self.evidence.node_of(self.pod) {
-            message = text_at(unmet_condition(node, "Ready")?, "/message");
+        let state = if let Some(node) = self.evidence.find_node_of_pod(self.pod) {
+            message = text_at(find_false_or_unknown_condition(node, "Ready")?, "/message");
             "is not ready"
         } else if !self.evidence.nodes.is_empty() {
             "is gone"
-        } else if self.has_signs_of_lost_node() {
+        } else if self.has_evidence_of_lost_node() {
             "is not ready"
         } else {
             return None;
         };
         let deletion = if is_being_deleted(self.pod) { "it can't terminate, since " } else { "" };
-        Some(Reason::new(Obstacle::Node, &format!("{deletion}its node {name} {state}"), message))
+        Some(OutageReason::new(ReadinessBlocker::Node, &format!("{deletion}its node {name} {state}"), message))
     }
 
-    fn has_signs_of_lost_node(&self) -> bool {
+    fn has_evidence_of_lost_node(&self) -> bool {
         // The node controller sets only `Ready` to false, and leaves `ContainersReady` true. A working kubelet would
         // update both.
-        let is_stale = met_condition(self.pod, "ContainersReady").is_some();
-        let is_evicted = met_condition(self.pod, "DisruptionTarget")
+        let is_stale = find_true_condition(self.pod, "ContainersReady").is_some();
+        let is_evicted = find_true_condition(self.pod, "DisruptionTarget")
             .is_some_and(|target| matches!(text_at(target, "/reason"), "DeletionByTaintManager" | "DeletionByPodGC"));
         text_at(self.pod, "/status/reason") == "NodeLost"
             || (is_stale && is_evicted)
-            || (unmet_condition(self.pod, "ContainersReady").is_none() && !self.events(&["NodeNotReady"]).is_empty())
+            || (find_false_or_unknown_condition(self.pod, "ContainersReady").is_none()
+                && !self.list_events_since_unready(&["NodeNotReady"]).is_empty())
     }
 
-    fn explain_end(&self) -> Option<Reason> {
+    fn explain_termination_or_eviction(&self) -> Option<OutageReason> {
         if is_being_deleted(self.pod) {
-            return Some(Reason::new(Obstacle::Termination, "it was deleted, and is still terminating", ""));
+            return Some(OutageReason::new(
+                ReadinessBlocker::Termination,
+                "it was deleted, and is still terminating",
+                "",
+            ));
         }
         let reason = text_at(self.pod, "/status/reason");
         if reason.is_empty() {
             return None;
         }
-        Some(Reason::new(
-            Obstacle::Node,
+        Some(OutageReason::new(
+            ReadinessBlocker::Node,
             &format!("its node does not run it ({reason})"),
             text_at(self.pod, "/status/message"),
         ))
     }
 
-    fn explain_scheduling(&self) -> Option<Reason> {
+    fn explain_scheduling_failure(&self) -> Option<OutageReason> {
         if !text_at(self.pod, "/spec/nodeName").is_empty() || text_at(self.pod, "/status/phase") != "Pending" {
             return None;
         }
-        let mut message =
-            unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text_at(condition, "/message"));
+        let mut message = find_false_or_unknown_condition(self.pod, "PodScheduled")
+            .map_or("", |condition| text_at(condition, "/message"));
         if message.is_empty() {
-            message = self.events(&["FailedScheduling"]).first().copied().map_or("", |event| &event.note);
+            message = self
+                .list_events_since_unready(&["FailedScheduling"])
+                .first()
+                .copied()
+                .map_or("", |event| &event.message);
         }
-        for tail in SCHEDULER_TAILS {
+        for tail in SCHEDULER_MESSAGE_CUTOFFS {
             message = message.split_once(tail).map_or(message, |(start, _)| start);
         }
-        let scheduling =
-            Reason::new(Obstacle::Scheduling, "it is Pending without a node", message.trim_end_matches('.'));
-        match self.explain_claim(message) {
-            Some(claim) => Some(Reason { text: format!("{}; {}", scheduling.text, claim.text), ..claim }),
+        let scheduling = OutageReason::new(
+            ReadinessBlocker::Scheduling,
+            "it is Pending without a node",
+            message.trim_end_matches('.'),
+        );
+        match self.explain_unbound_claim(message) {
+            Some(claim) => Some(OutageReason { text: format!("{}; {}", scheduling.text, claim.text), ..claim }),
             None => Some(scheduling),
         }
     }
 
-    fn explain_claim(&self, scheduler_message: &str) -> Option<Reason> {
-        let claim = self.evidence.unbound_claim(self.pod)?;
-        let mut events =
-            self.evidence.events_on(claim, &["ProvisioningFailed", "FailedBinding", "VolumeMismatch", "ClaimLost"]);
-        events.extend(self.evidence.events_on(claim, &["ExternalProvisioning"]));
+    fn explain_unbound_claim(&self, scheduler_message: &str) -> Option<OutageReason> {
+        let claim = self.evidence.find_unbound_claim_of_pod(self.pod)?;
+        let mut events = self
+            .evidence
+            .list_events_with_reasons(claim, &["ProvisioningFailed", "FailedBinding", "VolumeMismatch", "ClaimLost"]);
+        events.extend(self.evidence.list_events_with_reasons(claim, &["ExternalProvisioning"]));
         // Under WaitForFirstConsumer, an unbound claim is only the effect of a Pod without a node.
         if events.is_empty() && !scheduler_message.contains("unbound") {
             return None;
@@ -143,48 +156,60 @@ impl UnreadyPod<'_> {
             "" => format!("its claim {name} has no StorageClass and is not bound"),
             class => format!("its claim {name} of StorageClass {class} is not bound"),
         };
-        Some(Reason::new(Obstacle::Volume, &summary, events.first().map_or("", |event| &event.note)))
+        Some(OutageReason::new(ReadinessBlocker::Volume, &summary, events.first().map_or("", |event| &event.message)))
     }
 
     /// Returns the volume or sandbox failure that keeps a scheduled Pod from starting any container.
-    fn explain_setup(&self) -> Option<Reason> {
-        if !container_statuses(self.pod).all(is_waiting_its_turn) {
+    fn explain_volume_or_sandbox_failure(&self) -> Option<OutageReason> {
+        if !container_statuses(self.pod).all(is_creating_or_initializing) {
             return None;
         }
         // Attach failures come first: an unattached volume also fails to mount, but that message is less specific.
-        let mut events = self.events(&["FailedAttachVolume"]);
-        events.extend(self.events(&["FailedMount", "FailedMapVolume"]));
+        let mut events = self.list_events_since_unready(&["FailedAttachVolume"]);
+        events.extend(self.list_events_since_unready(&["FailedMount", "FailedMapVolume"]));
         events.sort_by_key(|event| is_mount_timeout(event));
-        events.extend(self.events(&SANDBOX_EVENTS));
-        let latest = events.iter().filter(|event| !is_mount_timeout(event)).map(|event| event.last.as_second()).max();
-        let event = events.iter().find(|event| Some(event.last.as_second() + REPEAT_SECONDS) >= latest)?;
-        let obstacle =
-            if SANDBOX_EVENTS.contains(&event.reason.as_str()) { Obstacle::Container } else { Obstacle::Volume };
-        Some(Reason::new(obstacle, &format!("it is in ContainerCreating ({})", event.reason), &event.note))
+        events.extend(self.list_events_since_unready(&SANDBOX_EVENTS));
+        let latest =
+            events.iter().filter(|event| !is_mount_timeout(event)).map(|event| event.last_seen.as_second()).max();
+        let event = events.iter().find(|event| Some(event.last_seen.as_second() + REPEAT_SECONDS) >= latest)?;
+        let obstacle = if SANDBOX_EVENTS.contains(&event.reason.as_str()) {
+            ReadinessBlocker::Container
+        } else {
+            ReadinessBlocker::Volume
+        };
+        Some(OutageReason::new(obstacle, &format!("it is in ContainerCreating ({})", event.reason), &event.message))
     }
 
-    fn explain_containers(&self) -> Option<Reason> {
+    fn explain_unready_container(&self) -> Option<OutageReason> {
         let mut unready: Vec<&Value> = container_statuses(self.pod).filter(|status| status["ready"] != true).collect();
-        unready.sort_by_key(|status| (is_waiting_its_turn(status), status["state"]["running"].is_object()));
+        unready.sort_by_key(|status| (is_creating_or_initializing(status), status["state"]["running"].is_object()));
         let status = *unready.first()?;
         let name = text_at(status, "/name");
         let is_init = array_at(self.pod, "/status/initContainerStatuses").contains(status);
         let container = if is_init { format!("init container {name}") } else { format!("container {name}") };
         let waiting_reason = text_at(status, "/state/waiting/reason");
         let start_error = read_start_error(status);
-        if is_waiting_its_turn(status) {
-            return Some(Reason::new(Obstacle::Unknown, &format!("{container} is still in {waiting_reason}"), ""));
+        if is_creating_or_initializing(status) {
+            return Some(OutageReason::new(
+                ReadinessBlocker::Unknown,
+                &format!("{container} is still in {waiting_reason}"),
+                "",
+            ));
         }
         if !start_error.is_empty() || !matches!(waiting_reason, "" | "CrashLoopBackOff") {
             let state = if waiting_reason.is_empty() { "StartError" } else { waiting_reason };
-            return Some(Reason::new(Obstacle::Container, &format!("{container} can't start ({state})"), start_error));
+            return Some(OutageReason::new(
+                ReadinessBlocker::Container,
+                &format!("{container} can't start ({state})"),
+                start_error,
+            ));
         }
-        let failures = self.events(&["Unhealthy"]);
-        let latest = failures.first().map(|event| event.last.as_second());
-        let mut current = failures.iter().filter(|event| Some(event.last.as_second() + REPEAT_SECONDS) >= latest);
-        if let Some(code) = current.find_map(|event| find_error_code(&event.note)) {
-            return Some(Reason::new(
-                Obstacle::Probe,
+        let failures = self.list_events_since_unready(&["Unhealthy"]);
+        let latest = failures.first().map(|event| event.last_seen.as_second());
+        let mut current = failures.iter().filter(|event| Some(event.last_seen.as_second() + REPEAT_SECONDS) >= latest);
+        if let Some(code) = current.find_map(|event| find_redis_error_code(&event.message)) {
+            return Some(OutageReason::new(
+                ReadinessBlocker::Probe,
                 &format!("{container} is not ready, and a probe gets {code}"),
                 "",
             ));
@@ -192,33 +217,37 @@ impl UnreadyPod<'_> {
         Some(if read_time(status, "/state/running/startedAt").is_none() {
             let exit = status["state"].get("terminated").unwrap_or(&status["lastState"]["terminated"]);
             let how = if exit["reason"] == "OOMKilled" { "was OOMKilled" } else { "has exited" };
-            Reason::new(Obstacle::Container, &format!("{container} {how}"), "")
+            OutageReason::new(ReadinessBlocker::Container, &format!("{container} {how}"), "")
         } else if is_init && failures.is_empty() {
-            Reason::new(Obstacle::Container, &format!("{container} has not finished"), "")
+            OutageReason::new(ReadinessBlocker::Container, &format!("{container} has not finished"), "")
         } else {
             let probe = if status["started"] == false { "startup" } else { "readiness" };
-            Reason::new(Obstacle::Probe, &format!("{container} runs, but does not pass its {probe} probe"), "")
+            OutageReason::new(
+                ReadinessBlocker::Probe,
+                &format!("{container} runs, but does not pass its {probe} probe"),
+                "",
+            )
         })
     }
 
-    fn explain_conditions(&self) -> Reason {
-        match unmet_condition(self.pod, "Ready") {
+    fn explain_from_ready_condition(&self) -> OutageReason {
+        match find_false_or_unknown_condition(self.pod, "Ready") {
             Some(ready) if ready["reason"] == "ReadinessGatesNotReady" => {
-                Reason::new(Obstacle::Unknown, "it waits for a readiness gate", "")
+                OutageReason::new(ReadinessBlocker::Unknown, "it waits for a readiness gate", "")
             }
             _ => {
                 let node = text_at(self.pod, "/spec/nodeName");
-                Reason::new(Obstacle::Unknown, &format!("its node {node} reports no reason"), "")
+                OutageReason::new(ReadinessBlocker::Unknown, &format!("its node {node} reports no reason"), "")
             }
         }
     }
 }
 
-fn is_waiting_its_turn(container_status: &Value) -> bool {
+fn is_creating_or_initializing(container_status: &Value) -> bool {
     matches!(text_at(container_status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
 }
 
 /// Returns true for the kubelet's generic Event about a timeout on volumes, which names no cause.
 fn is_mount_timeout(event: &Event) -> bool {
-    event.note.contains("Unable to attach or mount volumes")
+    event.message.contains("Unable to attach or mount volumes")
 }

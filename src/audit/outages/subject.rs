@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::readiness::met_condition;
+use super::readiness::find_true_condition;
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{
     Inventory, Lookup, ObjectRef, find_argo_rollout_of_deployment, is_being_deleted, json, text_at,
@@ -13,18 +13,18 @@ use crate::manifests::ManifestWorkload;
 
 /// A workload that should have ready Pods.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Subject {
+pub(crate) struct MonitoredWorkload {
     /// The object that its user wrote: the workload, or an operator's resource.
     pub(in crate::audit) resource: Arc<Value>,
     /// The name of the workload that owns the Pods, or of a bare Pod.
     pub(in crate::audit) name: ObjectRef,
     /// The workload as the API server stores it; `None` if its operator has not created it, or if it was not read.
     pub(super) stored: Option<Arc<Value>>,
-    pub(super) desired: u64,
+    pub(super) desired_pods: u64,
 }
 
-impl Subject {
-    pub(crate) fn of(workload: &ManifestWorkload) -> Option<Self> {
+impl MonitoredWorkload {
+    pub(crate) fn from_manifest_workload(workload: &ManifestWorkload) -> Option<Self> {
         if workload.standing == OwnerRelation::ShrunkPod {
             return None; // The Pod's owner is audited too.
         }
@@ -38,45 +38,47 @@ impl Subject {
         let current = stored.as_deref().unwrap_or(workload);
         let desired = match name.kind.as_str() {
             "Pod" => u64::from(text_at(current, "/status/phase") != "Succeeded"),
-            "DaemonSet" => count(current, "/status/desiredNumberScheduled"),
+            "DaemonSet" => read_count_or_zero(current, "/status/desiredNumberScheduled"),
             _ => json::at(current, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1),
         };
         if desired == 0 || is_being_deleted(resource) || is_being_deleted(current) {
             return None;
         }
-        Some(Self { resource: Arc::clone(resource), name, stored, desired })
+        Some(Self { resource: Arc::clone(resource), name, stored, desired_pods: desired })
     }
 
     /// Returns true unless the workload's status reports that all Pods exist and are ready.
-    pub(crate) fn is_suspect(&self) -> bool {
+    pub(crate) fn may_lack_ready_pods(&self) -> bool {
         let Some(stored) = &self.stored else { return true };
         if self.name.kind == "Pod" {
-            return met_condition(stored, "Ready").is_none();
+            return find_true_condition(stored, "Ready").is_none();
         }
-        self.ready_in_status() < self.desired.max(self.pods_in_status())
-            || met_condition(stored, "ReplicaFailure").is_some()
+        self.count_ready_pods_in_status() < self.desired_pods.max(self.count_pods_in_status())
+            || find_true_condition(stored, "ReplicaFailure").is_some()
     }
 
-    pub(super) fn ready_in_status(&self) -> u64 {
-        self.stored
-            .as_ref()
-            .map_or(0, |stored| count(stored, "/status/readyReplicas").max(count(stored, "/status/numberReady")))
+    pub(super) fn count_ready_pods_in_status(&self) -> u64 {
+        self.stored.as_ref().map_or(0, |stored| {
+            read_count_or_zero(stored, "/status/readyReplicas").max(read_count_or_zero(stored, "/status/numberReady"))
+        })
     }
 
-    pub(super) fn pods_in_status(&self) -> u64 {
-        self.stored
-            .as_ref()
-            .map_or(0, |stored| count(stored, "/status/replicas").max(count(stored, "/status/currentNumberScheduled")))
+    pub(super) fn count_pods_in_status(&self) -> u64 {
+        self.stored.as_ref().map_or(0, |stored| {
+            read_count_or_zero(stored, "/status/replicas")
+                .max(read_count_or_zero(stored, "/status/currentNumberScheduled"))
+        })
     }
 
     /// Returns true if `status.observedGeneration` shows that the workload's controller has seen the current spec.
-    pub(super) fn is_observed(&self) -> bool {
+    pub(super) fn is_current_generation_observed(&self) -> bool {
         let Some(stored) = &self.stored else { return false };
-        count(stored, "/status/observedGeneration") >= count(stored, "/metadata/generation").max(1)
+        read_count_or_zero(stored, "/status/observedGeneration")
+            >= read_count_or_zero(stored, "/metadata/generation").max(1)
     }
 }
 
 /// Reads a number, which Argo Rollouts may write as a string; 0 if there is none.
-fn count(object: &Value, pointer: &str) -> u64 {
+fn read_count_or_zero(object: &Value, pointer: &str) -> u64 {
     json::at(object, pointer).and_then(Value::as_u64).or_else(|| text_at(object, pointer).parse().ok()).unwrap_or(0)
 }

@@ -4,99 +4,103 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::clues::{Inquiry, list_cases};
-use super::forecast::{Forecast, predict_creations, predict_rollouts};
-use super::session::{Session, gather_evidence};
-use super::verdicts::{add_incident, check_proxies};
-use crate::audit::restarts::list_unexplained;
-use crate::audit::{Pods, read_histories};
-use crate::check::{Detail, add_workloads};
+use super::clues::{IncidentCauseSearch, list_incidents_to_investigate};
+use super::forecast::{RolloutMemoryForecast, add_simulated_creates_to_report, predict_rollouts};
+use super::session::{ClusterSession, gather_outage_evidence};
+use super::verdicts::{add_diagnosis_as_incident, diagnose_proxies_of_workload};
+use crate::audit::restarts::list_pods_with_unexplained_restarts;
+use crate::audit::{RedisPodIndex, read_workload_histories};
+use crate::check::{SourceDetail, add_workloads_to_report};
 use crate::cluster::ReadError;
 use crate::diagnosis::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads};
 use crate::policy::{InstalledWebhookSettings, Policies, ShownAdvice, WebhookNamespaceSelectors};
-use crate::report::{History, MAX_IN_FULL, RunReport};
+use crate::report::{MAX_WORKLOADS_IN_FULL, RunReport, WorkloadHistory};
 use crate::workload::Workload;
 
 /// The inputs of one audit, other than the cluster's objects.
 pub(crate) struct AuditRun<'a> {
     pub(crate) policies: &'a Policies,
     /// The policies under which the next rollouts and creates are predicted.
-    pub(crate) enforced: &'a Policies,
+    pub(crate) forecast_policies: &'a Policies,
     pub(crate) installed: Option<&'a InstalledWebhookSettings>,
     /// True if the report lists each namespace's mode, and the workloads in it that the `enforced` policies would deny.
-    pub(crate) lists_modes: bool,
+    pub(crate) lists_namespace_modes: bool,
     /// True if all workloads are judged in one batch, because names or addresses must be searched among all of them.
     pub(crate) is_one_batch: bool,
     pub(crate) reads_logs: bool,
     /// The advice to show for a large batch without incidents, for which the text report prints only a table.
-    pub(crate) fleet_advice: ShownAdvice,
+    pub(crate) advice_for_large_batches: ShownAdvice,
     pub(crate) reach: &'a WebhookNamespaceSelectors,
     pub(crate) nodes: Option<NodeMemory>,
-    pub(crate) pods: Pods,
+    pub(crate) pods: RedisPodIndex,
     /// The connection to the cluster; `None` if a cluster dump is audited.
-    pub(crate) session: Option<Session>,
+    pub(crate) session: Option<ClusterSession>,
     pub(crate) now: Option<Timestamp>,
 }
 
 /// The outcome of querying running servers.
 #[derive(Default)]
-pub(crate) struct Queried {
+pub(crate) struct LiveQueryResults {
     /// The servers that were queried at an address and belong to no Kubernetes workload.
-    pub(crate) alone: Vec<Workload>,
+    pub(crate) servers_without_workload: Vec<Workload>,
     pub(crate) verdicts: BTreeMap<ObjectRef, Verdict>,
 }
 
 /// The results of the batches so far.
 #[derive(Default)]
-pub(super) struct Audited {
+pub(super) struct AuditResults {
     pub(super) report: RunReport,
     /// The incident history of each workload in `report`, in the same order.
-    pub(super) histories: Vec<History>,
+    pub(super) histories: Vec<WorkloadHistory>,
     /// The servers that were queried at an address, and have no workload.
-    pub(super) alone: Vec<(Workload, History)>,
-    pub(super) inquiry: Inquiry,
+    pub(super) servers_without_workload: Vec<(Workload, WorkloadHistory)>,
+    pub(super) cause_search: IncidentCauseSearch,
     pub(super) events_error: Option<ReadError>,
 }
 
-impl Audited {
-    pub(super) fn add_histories(
+impl AuditResults {
+    pub(super) fn add_incident_histories(
         &mut self,
         inputs: &AuditRun,
         set: &ManifestSet,
         workloads: &[ManifestWorkload],
-        queried: Queried,
+        queried: LiveQueryResults,
     ) {
-        let Queried { servers_without_workload: alone, mut verdicts } = queried;
+        let LiveQueryResults { servers_without_workload: alone, mut verdicts } = queried;
         let session = inputs.session.as_ref();
-        let mut evidence = gather_evidence(session, set, workloads);
-        if let Some(Session { runtime, reader }) = session {
-            let restarted = list_unexplained(workloads, &inputs.pods, evidence.now);
-            runtime.block_on(evidence.read_events_of(reader, restarted));
+        let mut evidence = gather_outage_evidence(session, set, workloads);
+        if let Some(ClusterSession { runtime, reader }) = session {
+            let restarted = list_pods_with_unexplained_restarts(workloads, &inputs.pods, evidence.now);
+            runtime.block_on(evidence.read_events_of_objects(reader, restarted));
         }
-        let mut histories = read_histories(workloads, &inputs.pods, &evidence, inputs.now);
+        let mut histories = read_workload_histories(workloads, &inputs.pods, &evidence, inputs.now);
         for (workload, history) in workloads.iter().zip(&mut histories) {
-            let proxy = check_proxies(workload, session, evidence.now);
+            let proxy = diagnose_proxies_of_workload(workload, session, evidence.now);
             let mut verdict = verdicts.remove(&workload.workload.object);
             for diagnosis in proxy.iter().chain(verdict.iter().map(|verdict| &verdict.diagnosis)) {
-                add_incident(history, workload.name(), workload.made_name(), diagnosis);
+                add_diagnosis_as_incident(history, workload.name(), workload.made_name(), diagnosis);
             }
             if let (Some(verdict), Some(proxy)) = (&mut verdict, &proxy) {
                 verdict.worsen(proxy);
             }
             history.verdict = verdict;
         }
-        self.inquiry.explain(list_cases(workloads, &mut histories, &inputs.pods), session, &mut evidence);
+        self.cause_search.add_causes_to_incidents(
+            list_incidents_to_investigate(workloads, &mut histories, &inputs.pods),
+            session,
+            &mut evidence,
+        );
         self.histories.extend(histories);
         for server in alone {
-            let mut history = History::default();
+            let mut history = WorkloadHistory::default();
             if let Some(verdict) = verdicts.remove(&server.object) {
-                add_incident(&mut history, &server.object, None, &verdict.diagnosis);
+                add_diagnosis_as_incident(&mut history, &server.object, None, &verdict.diagnosis);
                 history.verdict = Some(verdict);
             }
-            self.alone.push((server, history));
+            self.servers_without_workload.push((server, history));
         }
         if self.events_error.is_none() {
             self.events_error = evidence.events_error;
@@ -104,19 +108,25 @@ impl Audited {
     }
 
     /// Judges the workloads, and adds their findings and their predicted rollouts to the report.
-    pub(super) fn add_findings(&mut self, inputs: &AuditRun, set: &ManifestSet, workloads: Vec<ManifestWorkload>) {
+    pub(super) fn add_findings_and_forecast(
+        &mut self,
+        inputs: &AuditRun,
+        set: &ManifestSet,
+        workloads: Vec<ManifestWorkload>,
+    ) {
         let AuditRun { policies, forecast_policies: enforced, reach, nodes, .. } = *inputs;
-        Forecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes).add_to(&mut self.report);
-        predict_creations(&mut self.report, enforced, reach, &workloads);
-        let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_IN_FULL
+        RolloutMemoryForecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes)
+            .add_to_report(&mut self.report);
+        add_simulated_creates_to_report(&mut self.report, enforced, reach, &workloads);
+        let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
-        let shown = if is_fleet { inputs.fleet_advice } else { ShownAdvice::All };
+        let shown = if is_fleet { inputs.advice_for_large_batches } else { ShownAdvice::All };
         let decisions = judge_workloads(&policies.with_shown_advice(shown), &workloads);
-        add_workloads(&mut self.report, workloads, decisions, policies, Detail::Places);
+        add_workloads_to_report(&mut self.report, workloads, decisions, policies, SourceDetail::Places);
     }
 
     /// Puts the results of several batches into the order in which the objects were read.
-    pub(super) fn restore_order(&mut self, set: &ManifestSet) {
+    pub(super) fn sort_in_input_order(&mut self, set: &ManifestSet) {
         let mut workloads: Vec<_> = self.report.workloads.drain(..).zip(self.histories.drain(..)).collect();
         workloads.sort_by_cached_key(|(reported, _)| set.find_position(&reported.workload.object));
         (self.report.workloads, self.histories) = workloads.into_iter().unzip();
@@ -128,9 +138,9 @@ impl Audited {
     }
 
     /// Records in the report the number of objects read, the objects that were not judged, and the ruleset.
-    pub(super) fn count_objects(&mut self, set: &ManifestSet, policies: &Policies) {
-        self.report.objects = set.objects + self.alone.len();
-        self.report.add_unjudged(set.list_passed_over());
+    pub(super) fn record_totals_in_report(&mut self, set: &ManifestSet, policies: &Policies) {
+        self.report.objects = set.objects + self.servers_without_workload.len();
+        self.report.add_unjudged_inputs(set.list_passed_over());
         self.report.ruleset = policies.newest_ruleset();
     }
 }

@@ -5,102 +5,105 @@ use std::slice;
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::session::Session;
-use crate::audit::outages::Evidence;
-use crate::audit::pods::{PodState, Pods, TroubledContainer};
-use crate::audit::revisions::{find_previous, list_revisions, name_revision_kind};
+use super::session::ClusterSession;
+use crate::audit::outages::OutageEvidence;
+use crate::audit::pods::{FailingContainer, PodState, RedisPodIndex};
+use crate::audit::revisions::{find_previous_revision, list_revisions, revision_kind_for_workload};
 use crate::cluster::{ClusterReader, ContainerRun, ReadError};
 use crate::diagnosis::{Action, Crash, Cure, Diagnosis, LastWords, Revision, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
-use crate::report::{History, Incident, IncidentKind, Obstacle};
+use crate::report::{Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
 use crate::rules::OutageCause;
 use crate::workload::{Container, Role};
 
 /// The maximum number of incidents in one audit for which logs and revisions are fetched.
-const MAX_FETCHED: usize = 100;
-const AT_ONCE: usize = 8;
+const MAX_INCIDENTS_TO_FETCH: usize = 100;
+const MAX_CONCURRENT_REQUESTS: usize = 8;
 /// The number of seconds by which an Event may precede the container exit that it explains.
-const EVENT_SECONDS: i64 = 10 * 60;
+const EVENT_LOOKBACK_SECONDS: i64 = 10 * 60;
 
 /// The state of one audit's search for the causes of incidents.
 #[derive(Default)]
-pub(super) struct Inquiry {
+pub(super) struct IncidentCauseSearch {
     pub(super) reads_logs: bool,
     fetched: usize,
     pub(super) logs_error: Option<ReadError>,
 }
 
 /// An incident whose cause is searched for, with its worst Pod and the failing container.
-pub(super) struct Case<'a> {
+pub(super) struct IncidentInvestigation<'a> {
     workload: &'a ManifestWorkload<'a>,
-    surroundings: Surroundings<'a>,
+    peer_context: PeerContext<'a>,
     incident: &'a mut Incident,
     pod: &'a PodState,
     container: &'a Container,
-    logged: Option<&'static LastWords>,
+    fatal_log_message: Option<&'static LastWords>,
     revisions: Vec<Value>,
 }
 
 /// The context that decides whether advice for one Pod is safe for the workload's other Pods.
 #[derive(Clone, Copy)]
-struct Surroundings<'a> {
+struct PeerContext<'a> {
     workloads: &'a [ManifestWorkload<'a>],
-    pods: &'a Pods,
+    pods: &'a RedisPodIndex,
     /// The diagnosis of the workload's servers as a group, if they were queried.
     verdict: Option<&'a Diagnosis>,
 }
 
-pub(super) fn list_cases<'a>(
+pub(super) fn list_incidents_to_investigate<'a>(
     workloads: &'a [ManifestWorkload<'a>],
-    histories: &'a mut [History],
-    pods: &'a Pods,
-) -> Vec<Case<'a>> {
+    histories: &'a mut [WorkloadHistory],
+    pods: &'a RedisPodIndex,
+) -> Vec<IncidentInvestigation<'a>> {
     let mut investigations = Vec::new();
     for (workload, history) in workloads.iter().zip(histories) {
-        let History { incidents, verdict, .. } = history;
-        let surroundings =
-            Surroundings { workloads, pods, verdict: verdict.as_ref().map(|verdict| &verdict.diagnosis) };
-        investigations.extend(incidents.iter_mut().filter_map(|incident| Case::open(workload, incident, surroundings)));
+        let WorkloadHistory { incidents, verdict, .. } = history;
+        let surroundings = PeerContext { workloads, pods, verdict: verdict.as_ref().map(|verdict| &verdict.diagnosis) };
+        investigations.extend(incidents.iter_mut().filter_map(|incident| {
+            IncidentInvestigation::for_failing_redis_container(workload, incident, surroundings)
+        }));
     }
     investigations
 }
 
-impl Inquiry {
-    pub(super) fn explain(
+impl IncidentCauseSearch {
+    pub(super) fn add_causes_to_incidents(
         &mut self,
-        mut investigations: Vec<Case>,
-        session: Option<&Session>,
-        evidence: &mut Evidence,
+        mut investigations: Vec<IncidentInvestigation>,
+        session: Option<&ClusterSession>,
+        evidence: &mut OutageEvidence,
     ) {
-        if let Some(Session { runtime, reader }) = session {
-            let count = investigations.len().min(MAX_FETCHED - self.fetched);
+        if let Some(ClusterSession { runtime, reader }) = session {
+            let count = investigations.len().min(MAX_INCIDENTS_TO_FETCH - self.fetched);
             self.fetched += count;
             let pods = investigations.iter().take(count).map(|investigation| investigation.pod.name.clone()).collect();
-            runtime.block_on(evidence.read_events_of(reader, pods));
+            runtime.block_on(evidence.read_events_of_objects(reader, pods));
             let reads_logs = self.reads_logs;
             let reads = stream::iter(investigations.iter_mut().take(count))
-                .map(|investigation| investigation.fetch(reader, reads_logs));
-            let results: Vec<_> = runtime.block_on(reads.buffer_unordered(AT_ONCE).collect());
+                .map(|investigation| investigation.fetch_logs_and_revisions(reader, reads_logs));
+            let results: Vec<_> = runtime.block_on(reads.buffer_unordered(MAX_CONCURRENT_REQUESTS).collect());
             if let Some(error) = results.into_iter().find_map(Result::err) {
                 self.logs_error = Some(error);
             }
         }
         for investigation in investigations {
-            investigation.conclude(evidence);
+            investigation.set_incident_cause_and_advice(evidence);
         }
     }
 }
 
-impl<'a> Case<'a> {
-    fn open(
+impl<'a> IncidentInvestigation<'a> {
+    fn for_failing_redis_container(
         workload: &'a ManifestWorkload<'a>,
         incident: &'a mut Incident,
-        surroundings: Surroundings<'a>,
+        surroundings: PeerContext<'a>,
     ) -> Option<Self> {
         let has_run = match incident.kind {
-            IncidentKind::NotReady => matches!(incident.obstacle, Some(Obstacle::Probe | Obstacle::Container)),
+            IncidentKind::NotReady => {
+                matches!(incident.obstacle, Some(ReadinessBlocker::Probe | ReadinessBlocker::Container))
+            }
             IncidentKind::Crashed | IncidentKind::ProbeKilled | IncidentKind::NotServing | IncidentKind::Degraded => {
                 true
             }
@@ -110,56 +113,72 @@ impl<'a> Case<'a> {
             return None;
         }
         let name = incident.pods.first()?;
-        let pod = *surroundings.pods.of(&ObjectRef::new("v1", "Pod", &workload.name().namespace, name)).first()?;
-        let names = incident.container.as_ref().map_or(pod.unready.as_slice(), slice::from_ref);
+        let pod = *surroundings
+            .pods
+            .list_pods_of_workload(&ObjectRef::new("v1", "Pod", &workload.name().namespace, name))
+            .first()?;
+        let names = incident.container.as_ref().map_or(pod.unready_containers.as_slice(), slice::from_ref);
         let mut containers = workload.workload.containers.iter().filter(|container| names.contains(&container.name));
         let container = containers.find(|container| container.role.is_redis() || container.role == Role::Unknown)?;
-        Some(Self { workload, surroundings, incident, pod, container, logged: None, revisions: Vec::new() })
+        Some(Self {
+            workload,
+            peer_context: surroundings,
+            incident,
+            pod,
+            container,
+            fatal_log_message: None,
+            revisions: Vec::new(),
+        })
     }
 
-    fn state(&self) -> Option<&'a TroubledContainer> {
-        self.pod.troubled.iter().find(|state| state.name == self.container.name)
+    fn find_container_state(&self) -> Option<&'a FailingContainer> {
+        self.pod.failing_containers.iter().find(|state| state.name == self.container.name)
     }
 
     /// Returns true if the incident is about a container run that has exited, and not about a running container.
-    fn has_ended(&self) -> bool {
+    fn is_about_exited_container(&self) -> bool {
         matches!(self.incident.kind, IncidentKind::Crashed | IncidentKind::ProbeKilled)
-            || self.state().is_some_and(|state| !state.is_running)
+            || self.find_container_state().is_some_and(|state| !state.is_running)
     }
 
-    async fn fetch(&mut self, reader: &ClusterReader, reads_logs: bool) -> Result<(), ReadError> {
+    async fn fetch_logs_and_revisions(&mut self, reader: &ClusterReader, reads_logs: bool) -> Result<(), ReadError> {
         if self.incident.kind == IncidentKind::Crashed {
             self.revisions = list_revisions(reader, &self.workload.workload.object).await;
         }
-        let runs: &[ContainerRun] = match self.state() {
+        let runs: &[ContainerRun] = match self.find_container_state() {
             _ if !reads_logs => &[],
             Some(state) if !state.is_running => &[ContainerRun::Latest, ContainerRun::Previous],
-            _ if self.has_ended() => &[ContainerRun::Previous],
+            _ if self.is_about_exited_container() => &[ContainerRun::Previous],
             _ => &[ContainerRun::Latest],
         };
         for run in runs {
             match reader.read_log_tail(&self.pod.name, &self.container.name, *run).await {
-                Ok(log) => self.logged = LastWords::find(&log),
+                Ok(log) => self.fatal_log_message = LastWords::find(&log),
                 Err(ReadError::NotFound) => {}
                 Err(error) => return Err(error),
             }
-            if self.logged.is_some() {
+            if self.fatal_log_message.is_some() {
                 break;
             }
         }
         Ok(())
     }
 
-    fn conclude(self, evidence: &Evidence) {
-        let exit = self.state().and_then(|state| state.last_exit).filter(|_| self.has_ended());
-        let restarted = self.state().filter(|state| state.lacks_last_state()).and_then(|state| state.started);
+    fn set_incident_cause_and_advice(self, evidence: &OutageEvidence) {
+        let exit =
+            self.find_container_state().and_then(|state| state.last_exit).filter(|_| self.is_about_exited_container());
+        let restarted = self
+            .find_container_state()
+            .filter(|state| state.has_restarted_without_last_state())
+            .and_then(|state| state.started);
         let since = exit.and_then(|exit| exit.time).or(restarted).into_iter().chain(self.pod.unready_since).min();
-        let messages =
-            since.map(|since| evidence.list_notes(self.pod, since.as_second() - EVENT_SECONDS)).unwrap_or_default();
-        let crash = self.to_crash();
+        let messages = since
+            .map(|since| evidence.list_event_messages(self.pod, since.as_second() - EVENT_LOOKBACK_SECONDS))
+            .unwrap_or_default();
+        let crash = self.build_crash_context();
         let sources = [
-            ("its log", self.logged),
-            ("the Pod's status", exit.and_then(|exit| exit.last_words)),
+            ("its log", self.fatal_log_message),
+            ("the Pod's status", exit.and_then(|exit| exit.fatal_message)),
             ("an Event", messages.iter().find_map(|message| LastWords::find(message))),
         ];
         let is_crash = self.incident.kind == IncidentKind::Crashed;
@@ -167,11 +186,12 @@ impl<'a> Case<'a> {
             .into_iter()
             .find_map(|(source, fatal)| Some((source, fatal.filter(|fatal| !(is_crash && fatal.survives))?)));
         let older_image = crash.describe_older_image().filter(|_| exit.is_some_and(|exit| exit.code == 1));
-        let is_loading = self.surroundings.verdict.is_some_and(|verdict| verdict.fault == Some(OutageCause::Loading));
+        let is_loading = self.peer_context.verdict.is_some_and(|verdict| verdict.fault == Some(OutageCause::Loading));
         // A server that is running again needs no repair and no restart.
         let is_failing = self.incident.is_down || self.pod.unready_since.is_some() || is_loading;
-        let (log, incident) = (self.show_log(), self.incident);
-        let probes: Vec<&str> = messages.iter().copied().filter(|message| names_fatal_probe(message)).collect();
+        let (log, incident) = (self.build_kubectl_logs_command(), self.incident);
+        let probes: Vec<&str> =
+            messages.iter().copied().filter(|message| mentions_liveness_or_startup_probe(message)).collect();
         let is_killed = incident.kind == IncidentKind::ProbeKilled;
         let is_stuck_loading = probes.iter().any(|message| message.contains("LOADING"))
             || (is_loading && (incident.is_down || !probes.is_empty()));
@@ -187,7 +207,7 @@ impl<'a> Case<'a> {
 
         if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
             (incident.fault, incident.explanation) = (Some(OutageCause::NewerFormat), older_image);
-            incident.cure = crash.find_cure(OutageCause::NewerFormat);
+            incident.recovery = crash.find_cure(OutageCause::NewerFormat);
         } else if let Some((source, fatal)) = known_error {
             incident.fault = Some(fatal.fault);
             incident.explanation = Some(format!("{source} says that {}", fatal.meaning));
@@ -197,21 +217,21 @@ impl<'a> Case<'a> {
                 .find_cure(fatal.fault)
                 .filter(|_| (has_ended && is_failing) || fatal.fault == OutageCause::VolumeFull);
             let advice = fatal.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&fatal.advice);
-            incident.cure = cure.or(incident.cure.take()).or_else(|| Some(Cure::new(advice, vec![log])));
+            incident.recovery = cure.or(incident.recovery.take()).or_else(|| Some(Cure::new(advice, vec![log])));
         } else if is_killed && is_failing && is_stuck_loading {
             incident.fault = Some(OutageCause::Loading);
             incident.explanation = Some("its liveness or startup probe kills it while it loads its data".to_owned());
-            incident.cure = crash.find_cure(OutageCause::Loading);
+            incident.recovery = crash.find_cure(OutageCause::Loading);
         } else if is_killed && !probes.is_empty() {
             incident.fault = Some(OutageCause::ProbeFailed);
             incident.explanation = Some("an Event says that its liveness or startup probe failed".to_owned());
         }
     }
 
-    fn to_crash(&self) -> Crash<'a> {
-        let (workload, Surroundings { workloads, pods, verdict }) = (self.workload, self.surroundings);
+    fn build_crash_context(&self) -> Crash<'a> {
+        let (workload, PeerContext { workloads, pods, verdict }) = (self.workload, self.peer_context);
         let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory());
-        let mut others = pods.of(&workload.workload.object);
+        let mut others = pods.list_pods_of_workload(&workload.workload.object);
         others.retain(|other| other.name != self.pod.name);
         let peer = others.first().filter(|_| others.iter().all(|other| other.unready_since.is_none()));
         let template = workload.workload.template.find(workload.object());
@@ -223,32 +243,32 @@ impl<'a> Case<'a> {
             resource: workload.name(),
             container: self.container,
             pod: &self.pod.name,
-            previous: self.find_previous(),
+            previous: self.find_revision_before_crash(),
             inventory: workload.manifests(),
             peer: peer.zip(template).and_then(|(peer, template)| query.find_server_in(&peer.name, template)),
             may_lead: !has_master && query.shape.may_have_replicas(workloads.iter().map(|other| &*other.workload)),
         }
     }
 
-    fn find_previous(&self) -> Option<Revision> {
+    fn find_revision_before_crash(&self) -> Option<Revision> {
         if self.incident.kind != IncidentKind::Crashed {
             return None;
         }
         let name = &self.workload.workload.object;
-        let saved = self.workload.set().of_kind(name_revision_kind(name));
-        find_previous(self.revisions.iter().chain(saved), name, self.pod.unready_since)
+        let saved = self.workload.set().of_kind(revision_kind_for_workload(name));
+        find_previous_revision(self.revisions.iter().chain(saved), name, self.pod.unready_since)
     }
 
-    fn show_log(&self) -> Action {
+    fn build_kubectl_logs_command(&self) -> Action {
         let mut arguments = vec!["-c", self.container.name.as_str()];
-        if self.has_ended() && self.state().is_some_and(|state| state.restarts > 0) {
+        if self.is_about_exited_container() && self.find_container_state().is_some_and(|state| state.restarts > 0) {
             arguments.push("--previous");
         }
         Action::kubectl("logs", &self.pod.name, &arguments)
     }
 }
 
-fn names_fatal_probe(event_message: &str) -> bool {
+fn mentions_liveness_or_startup_probe(event_message: &str) -> bool {
     let event_message = event_message.to_ascii_lowercase();
     event_message.contains("liveness probe") || event_message.contains("startup probe")
 }

@@ -12,10 +12,10 @@ use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{InstalledWebhookSettings, Policies, WebhookNamespaceSelectors};
-use crate::report::{NextRollout, Refusal, RunReport};
+use crate::report::{DeniedCreation, NextRollout, RunReport};
 
 /// The predicted results of admission for the next rollouts of a batch of workloads.
-pub(super) struct Prediction {
+pub(super) struct RolloutPredictions {
     pub(super) rollouts: Vec<NextRollout>,
     /// Each workload as the API server stores it before and after the predicted rollout.
     pub(super) stored: Vec<StoredWorkload>,
@@ -29,7 +29,7 @@ pub(super) fn predict_rollouts(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workloads: &[ManifestWorkload],
-) -> Prediction {
+) -> RolloutPredictions {
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
@@ -61,11 +61,11 @@ pub(super) fn predict_rollouts(
             exceeds_nodes: None,
         });
     }
-    Prediction { rollouts, stored: all_stored, adoptable: all_adoptable, side_effects: all_side_effects }
+    RolloutPredictions { rollouts, stored: all_stored, adoptable: all_adoptable, side_effects: all_side_effects }
 }
 
 /// Sets `exceeds_nodes` on each rollout whose Pods would no longer fit on the largest node.
-pub(super) fn find_too_large(
+pub(super) fn flag_rollouts_exceeding_nodes(
     rollouts: &mut [NextRollout],
     stored: &[StoredWorkload],
     largest_node_bytes: u64,
@@ -80,7 +80,7 @@ pub(super) fn find_too_large(
 }
 
 /// Adds to a report the rules that would deny or patch each workload if it were created anew.
-pub(super) fn predict_creations(
+pub(super) fn add_simulated_creates_to_report(
     report: &mut RunReport,
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
@@ -94,7 +94,7 @@ pub(super) fn predict_creations(
             continue;
         }
         if !creation.denied.is_empty() {
-            refusals.push(Refusal { workload: workload.name().clone(), rules: creation.denied.clone() });
+            refusals.push(DeniedCreation { workload: workload.name().clone(), rules: creation.denied.clone() });
         }
         report.creations.insert(workload.name().clone(), creation);
     }
@@ -123,25 +123,25 @@ pub(super) fn list_namespace_modes(
 }
 
 /// The predicted rollouts with the memory that they add to each namespace. The stored objects are no longer kept.
-pub(super) struct Forecast {
-    prediction: Prediction,
+pub(super) struct RolloutMemoryForecast {
+    prediction: RolloutPredictions,
     namespaces: Vec<NamespaceMemory>,
     lowered: BTreeSet<ObjectRef>,
 }
 
-impl Forecast {
-    pub(super) fn new(mut prediction: Prediction, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
+impl RolloutMemoryForecast {
+    pub(super) fn new(mut prediction: RolloutPredictions, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
         let stored: Vec<StoredWorkload> =
             prediction.stored.drain(..).flat_map(|stored| stored.into_workloads(set)).collect();
         if let Some(nodes) = nodes {
-            find_too_large(&mut prediction.rollouts, &stored, nodes.largest, set);
+            flag_rollouts_exceeding_nodes(&mut prediction.rollouts, &stored, nodes.largest, set);
         }
         let lowered =
             stored.iter().filter(|workload| workload.is_lowered(set)).map(|workload| workload.object.clone()).collect();
         Self { prediction, namespaces: NamespaceMemory::measure(&stored, set), lowered }
     }
 
-    pub(super) fn add_to(self, report: &mut RunReport) {
+    pub(super) fn add_to_report(self, report: &mut RunReport) {
         report.rollouts.extend(self.prediction.rollouts);
         report.adoptable.extend(self.prediction.adoptable);
         report.side_effects.extend(self.prediction.side_effects);

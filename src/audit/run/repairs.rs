@@ -8,21 +8,21 @@ use crate::workload::Workload;
 
 /// Sends each fix to the API server as a dry run, one at a time. A rejection is noted on its finding, and all results
 /// are added to `report.repairs`, sorted.
-pub(crate) async fn try_fixes(reader: &ClusterReader, report: &mut RunReport) {
+pub(crate) async fn dry_run_fixes(reader: &ClusterReader, report: &mut RunReport) {
     for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
-        for finding in findings.iter_mut().filter(|finding| finding.counts()) {
-            if let Some(repair) = try_fix(reader, workload, &finding.weighed.judged).await {
+        for finding in findings.iter_mut().filter(|finding| finding.is_unsuppressed()) {
+            if let Some(repair) = dry_run_fix(reader, workload, &finding.detailed.judged).await {
                 finding.refused.clone_from(&repair.refused);
                 report.repairs.push(repair);
             }
         }
     }
 
-    Repair::sort(&mut report.repairs);
+    Repair::sort_safest_first(&mut report.repairs);
 }
 
 /// Sends one finding's patches as dry runs; `None` if there is no patch, because the user must choose a fix.
-async fn try_fix(reader: &ClusterReader, workload: &Workload, judged: &Judged) -> Option<Repair> {
+async fn dry_run_fix(reader: &ClusterReader, workload: &Workload, judged: &Judged) -> Option<Repair> {
     let Judged { finding, patches, .. } = judged;
     let fix = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display && !patches.is_empty())?;
     let mut refused = None;

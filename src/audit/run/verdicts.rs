@@ -5,17 +5,17 @@ use std::cmp::Reverse;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::session::Session;
+use super::session::ClusterSession;
 use crate::audit::proxies::{diagnose_proxies, list_proxy_pods};
 use crate::diagnosis::{Diagnosis, FrontProxy, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::ManifestWorkload;
-use crate::report::{History, Incident, IncidentKind};
+use crate::report::{Incident, IncidentKind, WorkloadHistory};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 
-pub(super) fn check_proxies(
+pub(super) fn diagnose_proxies_of_workload(
     workload: &ManifestWorkload,
-    session: Option<&Session>,
+    session: Option<&ClusterSession>,
     now: Timestamp,
 ) -> Option<Diagnosis> {
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
@@ -33,8 +33,8 @@ pub(super) fn check_proxies(
 }
 
 /// Adds an incident to `history` if the diagnosis is serious enough to be an incident.
-pub(super) fn add_incident(
-    history: &mut History,
+pub(super) fn add_diagnosis_as_incident(
+    history: &mut WorkloadHistory,
     workload: &ObjectRef,
     component: Option<String>,
     diagnosis: &Diagnosis,
@@ -49,7 +49,7 @@ pub(super) fn add_incident(
         is_down,
         is_current: true,
         fault: diagnosis.fault,
-        cure: diagnosis.cure.clone(),
+        recovery: diagnosis.cure.clone(),
         pods: diagnosis.witness.iter().map(|console| console.pod.name.clone()).collect(),
         container: diagnosis.witness.as_ref().map(|console| console.container.clone()),
         ..Incident::new(workload.clone(), component, kind, message)

@@ -12,11 +12,11 @@ use crate::manifests::Unseen;
 
 /// The hash of an input on which a workload's findings depend: a look-up, or whether a kind is readable. A hash
 /// collision causes a needless evaluation, never a missed one.
-pub(super) type Ground = u64;
+pub(super) type DependencyHash = u64;
 
 /// The cluster's objects as the previous audit pass saw them.
 #[derive(Default)]
-pub(super) struct LastLook {
+pub(super) struct PreviousClusterState {
     objects: HashMap<ObjectRef, Arc<Value>>,
     unseen: BTreeMap<&'static Kind, String>,
     clients: ClientIndex,
@@ -24,65 +24,65 @@ pub(super) struct LastLook {
 
 /// The differences in the cluster between two audit passes.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
+pub(super) struct ClusterChanges {
     /// True if a policy or an exception has changed, in which case every workload is judged again.
-    has_policies: bool,
-    grounds: HashSet<Ground>,
+    has_policy_changes: bool,
+    changed_dependencies: HashSet<DependencyHash>,
 }
 
 /// Returns the two dependencies of a look-up's result: the look-up itself, and whether its kind is readable.
-pub(super) fn grounds_of(lookup: &Lookup) -> [Ground; 2] {
-    [hash_ground(lookup), hash_ground(&lookup.kind())]
+pub(super) fn hash_dependencies_of_lookup(lookup: &Lookup) -> [DependencyHash; 2] {
+    [hash_dependency(lookup), hash_dependency(&lookup.kind())]
 }
 
-fn hash_ground(dependency: &impl Hash) -> Ground {
+fn hash_dependency(dependency: &impl Hash) -> DependencyHash {
     let mut hasher = DefaultHasher::new();
     dependency.hash(&mut hasher);
     hasher.finish()
 }
 
-impl LastLook {
+impl PreviousClusterState {
     /// Stores the current objects, and returns the changes since the previous call.
-    pub(super) fn update(&mut self, objects: &[Arc<Value>], unseen: &Unseen) -> Changes {
-        let mut changes = Changes::default();
+    pub(super) fn replace_objects_and_diff(&mut self, objects: &[Arc<Value>], unseen: &Unseen) -> ClusterChanges {
+        let mut changes = ClusterChanges::default();
         let mut before = std::mem::take(&mut self.objects);
         for object in objects {
             let name = ObjectRef::of(object);
             match before.remove(&name) {
                 // A watch that lists again delivers equal objects in new allocations, so the contents are compared too.
                 Some(before) if Arc::ptr_eq(&before, object) || json::equal(&before, object) => {}
-                _ => changes.add(&name),
+                _ => changes.add_changed_object(&name),
             }
             self.objects.insert(name, Arc::clone(object));
         }
         for gone in before.into_keys() {
-            changes.add(&gone);
+            changes.add_changed_object(&gone);
         }
         for kind in Kind::all().iter().filter(|kind| self.unseen.get(kind) != unseen.kinds.get(kind)) {
-            changes.grounds.insert(hash_ground(&Some(kind)));
+            changes.changed_dependencies.insert(hash_dependency(&Some(kind)));
         }
         self.unseen.clone_from(&unseen.kinds);
         changes
     }
 
     /// Stores the current index of Redis clients, and adds to `changes` each Service whose clients have changed.
-    pub(super) fn update_clients(&mut self, clients: &ClientIndex, changes: &mut Changes) {
+    pub(super) fn replace_clients_and_diff(&mut self, clients: &ClientIndex, changes: &mut ClusterChanges) {
         for key in clients.keys().chain(self.clients.keys()).filter(|key| clients.get(*key) != self.clients.get(*key)) {
-            changes.grounds.insert(hash_ground(&Lookup::All(&Kind::CLIENTS, key.clone())));
+            changes.changed_dependencies.insert(hash_dependency(&Lookup::All(&Kind::CLIENTS, key.clone())));
         }
         self.clients.clone_from(clients);
     }
 }
 
-impl Changes {
-    fn add(&mut self, name: &ObjectRef) {
-        self.grounds.insert(hash_ground(&Lookup::Object(name.clone())));
-        self.grounds.extend(Lookup::list_lookups_containing(name).iter().map(hash_ground));
-        self.has_policies |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
+impl ClusterChanges {
+    fn add_changed_object(&mut self, name: &ObjectRef) {
+        self.changed_dependencies.insert(hash_dependency(&Lookup::Object(name.clone())));
+        self.changed_dependencies.extend(Lookup::list_lookups_containing(name).iter().map(hash_dependency));
+        self.has_policy_changes |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
     }
 
     /// Returns true if a policy or any of `dependencies` has changed.
-    pub(super) fn concern(&self, dependencies: &[Ground]) -> bool {
-        self.has_policies || dependencies.iter().any(|dependency| self.grounds.contains(dependency))
+    pub(super) fn affects_any_dependency(&self, dependencies: &[DependencyHash]) -> bool {
+        self.has_policy_changes || dependencies.iter().any(|dependency| self.changed_dependencies.contains(dependency))
     }
 }

@@ -23,17 +23,17 @@ pub(super) struct WatchedConfigMaps {
     pub(super) kind: &'static Kind,
     /// The current `resourceVersion` of each ConfigMap, from the metadata watch.
     pub(super) versions: Receiver<KindWatchState<String>>,
-    cache: BTreeMap<ObjectRef, ReadConfigMap>,
+    cache: BTreeMap<ObjectRef, CachedConfigMap>,
 }
 
 /// A fetched ConfigMap (`None` if it does not exist), with the `resourceVersion` that the watch had at that time.
-struct ReadConfigMap {
+struct CachedConfigMap {
     version: Option<String>,
     object: Option<Arc<Value>>,
 }
 
 impl WatchedConfigMaps {
-    pub(super) fn start(
+    pub(super) fn start_watch(
         client: &Client,
         reader: ClusterReader,
         scope: ListScope,
@@ -50,11 +50,11 @@ impl WatchedConfigMaps {
     }
 
     /// Returns true if a cached ConfigMap has changed since it was fetched.
-    pub(super) fn is_stale(&self) -> bool {
-        self.cache.iter().any(|(name, cached)| cached.version != self.version(name))
+    pub(super) fn has_outdated_cache_entry(&self) -> bool {
+        self.cache.iter().any(|(name, cached)| cached.version != self.current_resource_version(name))
     }
 
-    fn version(&self, name: &ObjectRef) -> Option<String> {
+    fn current_resource_version(&self, name: &ObjectRef) -> Option<String> {
         let key = (name.namespace.clone(), name.name.clone());
         self.versions.borrow().objects.as_ref()?.get(&key).cloned()
     }
@@ -64,7 +64,7 @@ impl WatchedConfigMaps {
     ///
     /// # Errors
     /// Fails if the API server is unavailable.
-    pub(super) async fn read(
+    pub(super) async fn refresh_and_get_config_maps(
         &mut self,
         names: BTreeSet<ObjectRef>,
     ) -> Result<(Vec<Arc<Value>>, Option<ReadError>), ReadError> {
@@ -74,7 +74,7 @@ impl WatchedConfigMaps {
         self.cache.retain(|name, _| names.contains(name));
         let mut outdated = BTreeMap::new();
         for name in names {
-            let version = self.version(&name);
+            let version = self.current_resource_version(&name);
             if self.cache.get(&name).is_none_or(|cached| cached.version != version) {
                 outdated.insert(name, version);
             }
@@ -90,7 +90,7 @@ impl WatchedConfigMaps {
             fetched.into_iter().map(|object| (ObjectRef::of(&object), object)).collect();
         for (name, version) in outdated {
             let object = fetched.remove(&name);
-            self.cache.insert(name, ReadConfigMap { version, object });
+            self.cache.insert(name, CachedConfigMap { version, object });
         }
         Ok((self.cache.values().filter_map(|cached| cached.object.clone()).collect(), None))
     }

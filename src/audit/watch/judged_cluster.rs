@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::changes::LastLook;
-use super::findings::{ClusterFindings, FindingKind};
-use super::judgement::{JudgedRedis, Judgement};
-use super::live_findings::LiveFindings;
-use super::live_rounds::Round;
-use super::objects::ObservedCluster;
-use super::report_object::report_name;
-use crate::audit::outages::Subject;
+use super::changes::PreviousClusterState;
+use super::findings::{ClusterFindings, FindingCountKey};
+use super::judgement::{CachedJudgement, JudgedRedis};
+use super::live_findings::LiveFindingDebouncer;
+use super::live_rounds::LiveQueryRound;
+use super::objects::WatchedClusterSnapshot;
+use super::report_object::report_name_for_workload;
+use crate::audit::outages::MonitoredWorkload;
 use crate::kubernetes::{Kind, ObjectRef, is_being_deleted};
 use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
@@ -21,35 +21,35 @@ use crate::workload::{Peer, Ties, find_ties};
 
 /// The cached results of judging each workload of a cluster.
 #[derive(Default)]
-pub(super) struct JudgedCluster {
-    last: LastLook,
+pub(super) struct ClusterFindingsCache {
+    previous_state: PreviousClusterState,
     /// The namespaces that the admission webhook covered at the previous audit pass.
     reach: WebhookNamespaceSelectors,
-    workloads: BTreeMap<ObjectRef, Judgement>,
+    workloads: BTreeMap<ObjectRef, CachedJudgement>,
     /// The links of workloads to Sentinels in other workloads, for each object that has any.
-    ties: BTreeMap<ObjectRef, Vec<Ties>>,
+    sentinel_ties: BTreeMap<ObjectRef, Vec<Ties>>,
     /// The latest replies of running Redis servers; `None` if the servers are not queried.
-    round: Option<Arc<Round>>,
+    round: Option<Arc<LiveQueryRound>>,
     /// The history of each workload's findings from running servers. It is kept when the workload is judged again.
-    live: BTreeMap<ObjectRef, LiveFindings>,
+    live: BTreeMap<ObjectRef, LiveFindingDebouncer>,
     /// The workloads whose status lacked ready Pods at the last audit pass.
-    pub(super) suspects: Vec<Subject>,
+    pub(super) suspects: Vec<MonitoredWorkload>,
     /// The namespaces that are being deleted. Pods that stop there are not an outage.
-    terminating: BTreeSet<String>,
+    terminating_namespaces: BTreeSet<String>,
 }
 
 /// The objects and policies of one audit pass.
-struct Scene<'a> {
+struct AuditPassInput<'a> {
     /// The objects that may be Redis workloads.
     candidates: BTreeMap<ObjectRef, Arc<Value>>,
     cluster: ManifestSet,
     policies: &'a Policies,
 }
 
-impl JudgedCluster {
+impl ClusterFindingsCache {
     /// Stores the latest replies of running servers. A new round makes the next audit pass judge each Redis workload
     /// again.
-    pub(super) fn set_round(&mut self, round: Option<Arc<Round>>) {
+    pub(super) fn set_live_query_round(&mut self, round: Option<Arc<LiveQueryRound>>) {
         if self.round.as_ref().map(|round| round.number) != round.as_ref().map(|round| round.number) {
             self.workloads.retain(|_, cached| cached.redis.is_none());
         }
@@ -57,36 +57,36 @@ impl JudgedCluster {
     }
 
     /// Lists the queries to send to running Redis servers in the next round.
-    pub(super) fn queries(&self) -> Vec<WorkloadQuery> {
-        self.staying().flat_map(|(_, redis)| &redis.queries).cloned().collect()
+    pub(super) fn list_live_queries(&self) -> Vec<WorkloadQuery> {
+        self.iter_redis_outside_terminating_namespaces().flat_map(|(_, redis)| &redis.queries).cloned().collect()
     }
 
     /// Runs one audit pass and returns the cluster's findings. Only the workloads affected by changes since the
     /// previous pass are judged. The first pass, and a pass after a policy change, use all CPUs for a while.
-    pub(super) fn look(&mut self, cluster: ObservedCluster, policies: &Policies) -> ClusterFindings {
-        let ObservedCluster { objects, unread, unseen, reach } = cluster;
+    pub(super) fn run_audit_pass(&mut self, cluster: WatchedClusterSnapshot, policies: &Policies) -> ClusterFindings {
+        let WatchedClusterSnapshot { objects, unread, unseen, reach } = cluster;
         if reach != self.reach {
             self.workloads.clear();
             self.reach = reach;
         }
-        let mut changes = self.last.update(&objects, &unseen);
-        let candidates = find_candidates(&objects);
+        let mut changes = self.previous_state.replace_objects_and_diff(&objects, &unseen);
+        let candidates = index_workload_objects_by_name(&objects);
         let count = objects.len();
-        let input = Scene { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
-        self.last.update_clients(input.cluster.clients(), &mut changes);
+        let input = AuditPassInput { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
+        self.previous_state.replace_clients_and_diff(input.cluster.clients(), &mut changes);
         self.workloads
             .retain(|name, cached| input.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         self.live.retain(|name, _| input.candidates.contains_key(name));
         let unjudged = input.candidates.keys().filter(|name| !self.workloads.contains_key(*name));
-        self.judge(&input, unjudged.cloned().collect());
+        self.judge_and_cache_workloads(&input, unjudged.cloned().collect());
         // Which Sentinels monitor which servers is known only after all workloads are read, so the few monitored
         // workloads are judged a second time.
-        self.ties = self.find_ties(&input);
-        self.judge(&input, self.find_misjudged());
+        self.sentinel_ties = self.find_sentinel_links(&input);
+        self.judge_and_cache_workloads(&input, self.list_workloads_with_changed_sentinel_links());
         let terminating = input.cluster.of_kind("Namespace").filter(|namespace| is_being_deleted(namespace));
-        self.terminating = terminating.map(|namespace| ObjectRef::of(namespace).name).collect();
-        self.suspects = self.find_suspects(&input);
-        let mut findings = self.findings();
+        self.terminating_namespaces = terminating.map(|namespace| ObjectRef::of(namespace).name).collect();
+        self.suspects = self.list_workloads_lacking_ready_pods(&input);
+        let mut findings = self.collect_cluster_findings();
         // Reports name their workload's kind without its API group. So if only Kruise's StatefulSets are unreadable,
         // the stale reports of all other StatefulSets must still be deleted.
         for (kind, _) in
@@ -96,18 +96,20 @@ impl JudgedCluster {
         }
         if !unread.is_empty() {
             let undecided = self.workloads.iter().filter(|(_, cached)| cached.redis.is_none());
-            findings.undecided = undecided.map(|(name, _)| (name.namespace.clone(), report_name(name))).collect();
+            findings.undecided_reports =
+                undecided.map(|(name, _)| (name.namespace.clone(), report_name_for_workload(name))).collect();
         }
         findings
     }
 
-    fn judge(&mut self, input: &Scene, names: Vec<ObjectRef>) {
+    fn judge_and_cache_workloads(&mut self, input: &AuditPassInput, names: Vec<ObjectRef>) {
         let judged = map_in_parallel(&names, |name| {
             let object = input.candidates.get(name)?;
-            let ties = self.ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
+            let ties = self.sentinel_ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
             let mut history = self.live.get(name).cloned().unwrap_or_default();
             let live = self.round.as_deref().map(|round| (round, &mut history));
-            let judgement = Judgement::new(object, ties, &input.cluster, input.policies, &self.reach, live);
+            let judgement =
+                CachedJudgement::judge_object(object, ties, &input.cluster, input.policies, &self.reach, live);
             Some((judgement, history))
         });
         for (name, judged) in names.into_iter().zip(judged) {
@@ -119,35 +121,41 @@ impl JudgedCluster {
         }
     }
 
-    fn redis(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
+    fn iter_redis_workloads(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
         self.workloads.iter().filter_map(|(name, cached)| Some((name, cached.redis.as_ref()?)))
     }
 
-    fn staying(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
-        self.redis().filter(|(name, _)| !self.terminating.contains(&name.namespace))
+    fn iter_redis_outside_terminating_namespaces(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
+        self.iter_redis_workloads().filter(|(name, _)| !self.terminating_namespaces.contains(&name.namespace))
     }
 
-    fn find_suspects(&self, input: &Scene) -> Vec<Subject> {
+    fn list_workloads_lacking_ready_pods(&self, input: &AuditPassInput) -> Vec<MonitoredWorkload> {
         let mut suspects = Vec::new();
-        for (name, redis) in self.staying() {
+        for (name, redis) in self.iter_redis_outside_terminating_namespaces() {
             let Some(resource) = input.candidates.get(name) else { continue };
             for (_, workload) in &redis.peers {
-                suspects.extend(Subject::new(resource, workload, &input.cluster).filter(Subject::is_suspect));
+                suspects.extend(
+                    MonitoredWorkload::new(resource, workload, &input.cluster)
+                        .filter(MonitoredWorkload::may_lack_ready_pods),
+                );
             }
         }
         suspects
     }
 
-    fn find_ties(&self, input: &Scene) -> BTreeMap<ObjectRef, Vec<Ties>> {
-        let peer_objects: Vec<&(Peer, Arc<Value>)> = self.redis().flat_map(|(_, redis)| &redis.peers).collect();
+    fn find_sentinel_links(&self, input: &AuditPassInput) -> BTreeMap<ObjectRef, Vec<Ties>> {
+        let peer_objects: Vec<&(Peer, Arc<Value>)> =
+            self.iter_redis_workloads().flat_map(|(_, redis)| &redis.peers).collect();
         let peers: Vec<Peer> = peer_objects.iter().map(|(peer, _)| peer.clone()).collect();
         let ties = find_ties(
             &peers,
-            |server, sentinels, host| answers_to(input, peer_objects.get(server).copied(), peers.get(sentinels), host),
+            |server, sentinels, host| {
+                is_sentinel_host_of_server(input, peer_objects.get(server).copied(), peers.get(sentinels), host)
+            },
             |_, _| true,
         );
         let (mut ties, mut tied) = (ties.into_iter(), BTreeMap::new());
-        for (name, redis) in self.redis() {
+        for (name, redis) in self.iter_redis_workloads() {
             let own: Vec<Ties> = ties.by_ref().take(redis.peers.len()).collect();
             if own.iter().any(|ties| *ties != Ties::default()) {
                 tied.insert(name.clone(), own);
@@ -157,22 +165,25 @@ impl JudgedCluster {
     }
 
     /// Lists the workloads whose links to Sentinels have changed since they were judged.
-    fn find_misjudged(&self) -> Vec<ObjectRef> {
+    fn list_workloads_with_changed_sentinel_links(&self) -> Vec<ObjectRef> {
         let no_ties = Vec::new();
-        let outdated = self.redis().filter(|(name, redis)| redis.ties != *self.ties.get(*name).unwrap_or(&no_ties));
+        let outdated = self
+            .iter_redis_workloads()
+            .filter(|(name, redis)| redis.sentinel_ties != *self.sentinel_ties.get(*name).unwrap_or(&no_ties));
         outdated.map(|(name, _)| name.clone()).collect()
     }
 
-    fn findings(&self) -> ClusterFindings {
+    fn collect_cluster_findings(&self) -> ClusterFindings {
         let mut findings = ClusterFindings::default();
-        for (name, redis) in self.redis() {
+        for (name, redis) in self.iter_redis_workloads() {
             findings.workloads += redis.peers.len();
             for ((severity, rule), count) in &redis.counts {
-                let kind = FindingKind { severity: *severity, rule: rule.clone(), namespace: name.namespace.clone() };
+                let kind =
+                    FindingCountKey { severity: *severity, rule: rule.clone(), namespace: name.namespace.clone() };
                 *findings.counts.entry(kind).or_default() += count;
             }
             if let Some(report) = &redis.report {
-                findings.reports.insert((name.namespace.clone(), report_name(name)), Arc::clone(report));
+                findings.reports.insert((name.namespace.clone(), report_name_for_workload(name)), Arc::clone(report));
             }
         }
         findings
@@ -180,12 +191,17 @@ impl JudgedCluster {
 }
 
 /// Returns true if `host`, which the Sentinels monitor, resolves to `server`.
-fn answers_to(input: &Scene, server: Option<&(Peer, Arc<Value>)>, sentinels: Option<&Peer>, host: &str) -> bool {
+fn is_sentinel_host_of_server(
+    input: &AuditPassInput,
+    server: Option<&(Peer, Arc<Value>)>,
+    sentinels: Option<&Peer>,
+    host: &str,
+) -> bool {
     let (Some((server, object)), Some(sentinels)) = (server, sentinels) else { return false };
     server.answers_to(object, host, &sentinels.object.namespace, &input.cluster)
 }
 
-fn find_candidates(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {
+fn index_workload_objects_by_name(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {
     let mut candidates = BTreeMap::new();
     for object in objects {
         let name = ObjectRef::of(object);

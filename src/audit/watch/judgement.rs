@@ -6,9 +6,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::changes::{Changes, Ground, grounds_of};
-use super::live_findings::LiveFindings;
-use super::live_rounds::Round;
+use super::changes::{ClusterChanges, DependencyHash, hash_dependencies_of_lookup};
+use super::live_findings::LiveFindingDebouncer;
+use super::live_rounds::LiveQueryRound;
 use super::report_object::ReportObject;
 use crate::engine::{self, Judged, OwnerRelation, Provenance, Redactor, ResourceComponent};
 use crate::kubernetes::{Inventory, Lookup, LookupRecorder, ObjectRef, text_at};
@@ -16,18 +16,18 @@ use crate::live::WorkloadQuery;
 use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
-use crate::report::ObjectReport;
+use crate::report::PolicyReportObject;
 use crate::rules::{RuleId, Severity, Urgency};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
 
 /// The number of unsuppressed findings for each severity and rule.
-type Counts = BTreeMap<(Severity, RuleId), usize>;
+type CountsBySeverityAndRule = BTreeMap<(Severity, RuleId), usize>;
 
 /// The cached result of judging one object, with the dependencies that invalidate it.
-pub(super) struct Judgement {
-    grounds: Box<[Ground]>,
+pub(super) struct CachedJudgement {
+    dependencies: Box<[DependencyHash]>,
     /// The time at which an exception expires, so that the object must be judged again even if it has not changed.
-    ends: Option<Timestamp>,
+    expires_at: Option<Timestamp>,
     /// The findings; `None` if the object is not Redis, or if its owner is judged in its place.
     pub(super) redis: Option<JudgedRedis>,
 }
@@ -37,45 +37,45 @@ pub(super) struct JudgedRedis {
     /// For each workload, the data needed to match it with Sentinels, and the object that it was read from.
     pub(super) peers: Vec<(Peer, Arc<Value>)>,
     /// The links to Sentinels with which each of `peers` was judged, in the same order; empty if none has a link.
-    pub(super) ties: Vec<Ties>,
+    pub(super) sentinel_ties: Vec<Ties>,
     /// The report object; `None` if there is no unsuppressed finding.
     pub(super) report: Option<Arc<ReportObject>>,
-    pub(super) counts: Counts,
+    pub(super) counts: CountsBySeverityAndRule,
     /// The queries for the workload's running servers; empty without `--live`.
     pub(super) queries: Vec<WorkloadQuery>,
 }
 
 /// The workloads of one object, with the findings on all of them.
 #[derive(Default)]
-struct Found {
+struct ObjectFindings {
     peers: Vec<(Peer, Arc<Value>)>,
     workloads: Vec<Workload>,
     judged: Vec<Judged>,
     queries: Vec<WorkloadQuery>,
 }
 
-impl Judgement {
+impl CachedJudgement {
     /// Judges one object of a cluster. `sentinel_links` links its workloads to Sentinels in other workloads. `live` has
     /// the latest replies of running servers, and the history of the findings from them.
-    pub(super) fn new(
+    pub(super) fn judge_object(
         object: &Arc<Value>,
         sentinel_links: &[Ties],
         cluster: &dyn Inventory,
         policies: &Policies,
         reach: &WebhookNamespaceSelectors,
-        live: Option<(&Round, &mut LiveFindings)>,
+        live: Option<(&LiveQueryRound, &mut LiveFindingDebouncer)>,
     ) -> Self {
         let round = live.as_ref().map(|(round, _)| *round);
         let cluster = LookupRecorder::new(cluster);
         let mut results = match operators::expand_with_twins(object, &cluster) {
-            Some(expansion) => judge_resource(object, expansion, sentinel_links, &cluster, policies, round),
+            Some(expansion) => judge_operator_resource(object, expansion, sentinel_links, &cluster, policies, round),
             None => judge_workload(object, sentinel_links, &cluster, policies, round).unwrap_or_default(),
         };
         for query in &mut results.queries {
             text_at(object, "/metadata/uid").clone_into(&mut query.uid);
         }
         if let Some((round, history)) = live {
-            history.stabilise(round, &mut results.judged);
+            history.replace_with_confirmed_findings(round, &mut results.judged);
         }
         let name = ObjectRef::of(object);
         if reach.explain_namespace_exclusion(policies, &name.namespace).is_some() {
@@ -90,20 +90,21 @@ impl Judgement {
             .filter_map(|workload| policies.find_next_exception_expiry(policy_of(workload), &name))
             .min();
         let policy = results.workloads.first().map(|workload| policy_of(workload).name.clone());
-        let redis = policy.map(|policy| report_on(results, sentinel_links, object, &cluster, &policy));
+        let redis = policy.map(|policy| build_report_and_counts(results, sentinel_links, object, &cluster, &policy));
         let mut lookups = cluster.list_needed_lookups();
         // A policy may select the workload by the labels of its namespace, so the Namespace is a dependency too.
         lookups.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
         lookups.push(Lookup::Object(name));
-        let mut grounds: Vec<Ground> = lookups.iter().flat_map(grounds_of).collect();
+        let mut grounds: Vec<DependencyHash> = lookups.iter().flat_map(hash_dependencies_of_lookup).collect();
         grounds.sort_unstable();
         grounds.dedup();
-        Self { grounds: grounds.into(), ends, redis }
+        Self { dependencies: grounds.into(), expires_at: ends, redis }
     }
 
     /// Returns true if a dependency has changed or an exception has expired, so that the object must be judged again.
-    pub(super) fn is_stale(&self, changes: &Changes, now: Option<Timestamp>) -> bool {
-        changes.concern(&self.grounds) || now.zip(self.ends).is_some_and(|(now, end)| now >= end)
+    pub(super) fn is_stale(&self, changes: &ClusterChanges, now: Option<Timestamp>) -> bool {
+        changes.affects_any_dependency(&self.dependencies)
+            || now.zip(self.expires_at).is_some_and(|(now, end)| now >= end)
     }
 }
 
@@ -113,8 +114,8 @@ fn judge_workload(
     sentinel_links: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
-    round: Option<&Round>,
-) -> Option<Found> {
+    round: Option<&LiveQueryRound>,
+) -> Option<ObjectFindings> {
     let mut workload = policies.read_workload(object, cluster)?;
     let relation = OwnerRelation::for_workload(&workload, object, cluster);
     if relation == OwnerRelation::Child || has_resource(object, cluster) {
@@ -125,7 +126,7 @@ fn judge_workload(
     let mut queries = Vec::new();
     if let Some(round) = round {
         queries.push(WorkloadQuery::new(&workload, object, cluster));
-        round.add_answers(&mut workload);
+        round.add_server_replies_to_workload(&mut workload);
     }
     let resource_component = ResourceComponent {
         resource: object,
@@ -136,20 +137,20 @@ fn judge_workload(
     };
     let decisions = engine::judge_component(policies, resource_component, cluster);
     let judged = decisions.into_iter().map(|decision| decision.judged).collect();
-    Some(Found { peers, workloads: vec![workload], judged, queries })
+    Some(ObjectFindings { peers, workloads: vec![workload], judged, queries })
 }
 
 /// Judges the components of an operator's resource.
-fn judge_resource(
+fn judge_operator_resource(
     resource: &Value,
     expansion: Expansion,
     sentinel_links: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
-    round: Option<&Round>,
-) -> Found {
+    round: Option<&LiveQueryRound>,
+) -> ObjectFindings {
     let surroundings = Surroundings::from(cluster).with_image_aliases(policies.image_aliases());
-    let (mut results, mut judged) = (Found::default(), Vec::new());
+    let (mut results, mut judged) = (ObjectFindings::default(), Vec::new());
     for (component, mut workload) in expansion.read(surroundings) {
         let peer = workload.peer();
         workload.tie(sentinel_links.get(results.peers.len()).unwrap_or(&Ties::default()));
@@ -157,7 +158,7 @@ fn judge_resource(
         if let Some(round) = round {
             let query = WorkloadQuery::new(&workload, &component.object, &component.inventory(cluster));
             results.queries.push(query.in_resource(&component.resource, results.peers.len() == 1));
-            round.add_answers(&mut workload);
+            round.add_server_replies_to_workload(&mut workload);
         }
         let relation = OwnerRelation::NoOwner;
         let resource_component = ResourceComponent {
@@ -182,18 +183,18 @@ fn judge_resource(
 }
 
 /// Counts the findings that are not suppressed, and builds the report object if there are any.
-fn report_on(
-    results: Found,
+fn build_report_and_counts(
+    results: ObjectFindings,
     sentinel_links: &[Ties],
     object: &Value,
     cluster: &dyn Inventory,
     policy_name: &str,
 ) -> JudgedRedis {
-    let Found { peers, workloads, mut judged, queries } = results;
+    let ObjectFindings { peers, workloads, mut judged, queries } = results;
     judged.retain(|judged| judged.suppressed_by.is_none());
     // The most urgent findings come first, because a report that is too long is cut off at the end.
     judged.sort_by_key(|judged| Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity));
-    let mut counts = Counts::new();
+    let mut counts = CountsBySeverityAndRule::new();
     for Judged { finding, .. } in &judged {
         *counts.entry((finding.severity, finding.rule.clone())).or_default() += 1;
     }
@@ -206,7 +207,7 @@ fn report_on(
             redactor.redact_finding_and_subject(&mut judged.finding);
         }
         let name = ObjectRef::of(object);
-        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy_name, &judged)))
+        Arc::new(ReportObject::new(&name, uid, &PolicyReportObject::new(&name, uid, policy_name, &judged)))
     });
-    JudgedRedis { peers, ties: sentinel_links.to_vec(), report, counts, queries }
+    JudgedRedis { peers, sentinel_ties: sentinel_links.to_vec(), report, counts, queries }
 }

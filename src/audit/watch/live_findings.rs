@@ -4,7 +4,7 @@
 //! each round.
 
 use super::findings::{ROUNDS_TO_CLEAR, ROUNDS_TO_CONFIRM};
-use super::live_rounds::Round;
+use super::live_rounds::LiveQueryRound;
 use crate::engine::{Judged, is_from_live_server_query};
 use crate::rules::{self, Finding, IGNORE_UNUSED};
 
@@ -13,30 +13,31 @@ const ROUNDS_TO_REFRESH: u32 = 10;
 
 /// The history of one workload's findings from running servers, which is used to debounce them.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LiveFindings {
+pub(super) struct LiveFindingDebouncer {
     /// The number of the last query round that was recorded.
     round: u64,
-    tracked: Vec<Tracked>,
+    tracked: Vec<TrackedFinding>,
 }
 
 #[derive(Debug, Clone)]
-struct Tracked {
+struct TrackedFinding {
     latest: Judged,
     /// The version of the finding that is in the report; `None` until enough rounds have confirmed it.
     reported: Option<Judged>,
     /// The number of consecutive query rounds that had the finding.
-    found: u32,
+    rounds_present: u32,
     /// The number of consecutive query rounds that lacked the finding.
-    missed: u32,
+    rounds_absent: u32,
     /// The number of query rounds with the finding since `reported` was last updated.
-    age: u32,
+    rounds_since_update: u32,
 }
 
-impl LiveFindings {
+impl LiveFindingDebouncer {
     /// Replaces the findings from running servers in `judged` by the confirmed ones. Each query round is counted once,
     /// however often this is called.
-    pub(super) fn stabilise(&mut self, round: &Round, judged: &mut Vec<Judged>) {
-        let mut current: Vec<Judged> = judged.extract_if(.., |judged| is_live(&judged.finding)).collect();
+    pub(super) fn replace_with_confirmed_findings(&mut self, round: &LiveQueryRound, judged: &mut Vec<Judged>) {
+        let mut current: Vec<Judged> =
+            judged.extract_if(.., |judged| is_finding_from_running_server(&judged.finding)).collect();
         // A finding that an exception suppresses is dropped at once, without debouncing.
         for suppressed in current.extract_if(.., |judged| judged.suppressed_by.is_some()) {
             self.tracked.retain(|tracked| !tracked.latest.finding.is_same(&suppressed.finding));
@@ -45,7 +46,7 @@ impl LiveFindings {
             // The first round seen is trusted at once: after a restart, the confirmed findings in the stored reports
             // must not vanish for a round. That need not be round 1, which a slow audit pass may miss. A workload that
             // is created later has no replies in its first round.
-            self.count(current, self.round == 0);
+            self.record_round(current, self.round == 0);
             self.round = round.number;
         }
         judged.extend(self.tracked.iter().filter_map(|tracked| tracked.reported.clone()));
@@ -53,17 +54,23 @@ impl LiveFindings {
         judged.sort_by_key(|judged| std::cmp::Reverse(judged.finding.severity));
     }
 
-    fn count(&mut self, mut current: Vec<Judged>, confirms_at_once: bool) {
+    fn record_round(&mut self, mut current: Vec<Judged>, confirms_at_once: bool) {
         // Several components of a resource may have the same finding, and only the most severe is tracked.
         current.sort_by_key(|judged| std::cmp::Reverse(judged.finding.severity));
         self.tracked.retain_mut(|tracked| {
             let same = current.iter().find(|judged| judged.finding.is_same(&tracked.latest.finding));
-            tracked.count(same)
+            tracked.record_round_and_should_keep(same)
         });
         for latest in current {
             if !self.tracked.iter().any(|tracked| tracked.latest.finding.is_same(&latest.finding)) {
                 let reported = confirms_at_once.then(|| latest.clone());
-                self.tracked.push(Tracked { latest, reported, found: 1, missed: 0, age: 0 });
+                self.tracked.push(TrackedFinding {
+                    latest,
+                    reported,
+                    rounds_present: 1,
+                    rounds_absent: 0,
+                    rounds_since_update: 0,
+                });
             }
         }
         // Sorting by fingerprint gives the same order after a restart of the audit, so the report does not change.
@@ -71,28 +78,28 @@ impl LiveFindings {
     }
 }
 
-impl Tracked {
+impl TrackedFinding {
     /// Records one query round; `current` is `None` if the round lacked the finding. Returns false if tracking should
     /// stop.
-    fn count(&mut self, current: Option<&Judged>) -> bool {
+    fn record_round_and_should_keep(&mut self, current: Option<&Judged>) -> bool {
         let Some(current) = current else {
-            self.found = 0;
-            self.missed += 1;
-            return self.reported.is_some() && self.missed < ROUNDS_TO_CLEAR;
+            self.rounds_present = 0;
+            self.rounds_absent += 1;
+            return self.reported.is_some() && self.rounds_absent < ROUNDS_TO_CLEAR;
         };
-        self.found = self.found.saturating_add(1);
-        self.missed = 0;
-        self.age = self.age.saturating_add(1);
+        self.rounds_present = self.rounds_present.saturating_add(1);
+        self.rounds_absent = 0;
+        self.rounds_since_update = self.rounds_since_update.saturating_add(1);
         let (finding, before) = (&current.finding, &self.latest.finding);
         let should_update_report = match &self.reported {
-            None => self.found >= ROUNDS_TO_CONFIRM,
-            Some(_) if self.age >= ROUNDS_TO_REFRESH => true,
+            None => self.rounds_present >= ROUNDS_TO_CONFIRM,
+            Some(_) if self.rounds_since_update >= ROUNDS_TO_REFRESH => true,
             Some(_) if finding.severity != before.severity => false,
             Some(reported) => finding.message == before.message || finding.severity != reported.finding.severity,
         };
         if should_update_report {
             self.reported = Some(current.clone());
-            self.age = 0;
+            self.rounds_since_update = 0;
         }
         self.latest = current.clone();
         true
@@ -101,7 +108,7 @@ impl Tracked {
 
 /// Returns true for a finding from a running server. That includes `ignore-unused` for a live rule, which comes and
 /// goes with that rule's finding.
-fn is_live(finding: &Finding) -> bool {
+fn is_finding_from_running_server(finding: &Finding) -> bool {
     let names_live_rule = rules::entry(&finding.subject).is_some_and(|entry| entry.info.group == "live");
     is_from_live_server_query(finding) || (finding.rule == IGNORE_UNUSED && names_live_rule)
 }
@@ -118,14 +125,14 @@ mod tests {
     fn simulate_rounds(first: u64, rounds: &str) -> String {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity = Identity { rule: "live-evicting".into(), workload: workload.clone(), subject: "redis".into() };
-        let (mut findings, mut shown) = (LiveFindings::default(), String::new());
+        let (mut findings, mut shown) = (LiveFindingDebouncer::default(), String::new());
         for (letter, number) in rounds.chars().zip(first..) {
             let place = Place::new(workload.clone(), Pointer::root());
             let finding = Finding::new(identity.clone(), Severity::High, place, letter.to_string());
             let found = Vec::from_iter((letter != '-').then(|| Judged::new(finding, Action::Audit, None)));
-            let (round, mut judged) = (Round { number, ..Round::default() }, found.clone());
-            findings.stabilise(&round, &mut found.clone());
-            findings.stabilise(&round, &mut judged);
+            let (round, mut judged) = (LiveQueryRound { number, ..LiveQueryRound::default() }, found.clone());
+            findings.replace_with_confirmed_findings(&round, &mut found.clone());
+            findings.replace_with_confirmed_findings(&round, &mut judged);
             shown.push_str(judged.first().map_or("-", |judged| judged.finding.message.as_str()));
         }
         shown

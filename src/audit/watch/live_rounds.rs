@@ -10,7 +10,7 @@ use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::sleep;
 
 use super::status::AuditStatus;
-use super::verdicts::VerdictHistory;
+use super::verdicts::DiagnosisHistory;
 use crate::audit::proxies::{diagnose_proxies, list_proxy_pods};
 use crate::cluster::ClusterReader;
 use crate::diagnosis::Verdict;
@@ -19,69 +19,73 @@ use crate::live::{Access, Asker, Credentials, Observation, ServerAddress, Survey
 use crate::workload::Workload;
 
 /// A callback that rereads the password and certificate files. It returns `None` if they can be read only once.
-type Reload = Box<dyn Fn() -> Option<Result<(Access, Credentials), String>>>;
+type ReloadCredentials = Box<dyn Fn() -> Option<Result<(Access, Credentials), String>>>;
 
 /// The settings of `audit --watch --live`.
-pub(crate) struct LiveQueries {
+pub(crate) struct LiveQuerySettings {
     /// True if Pods are queried through port-forwards.
-    pub(crate) forwards: bool,
+    pub(crate) uses_port_forward: bool,
     pub(crate) addresses: Vec<ServerAddress>,
     /// The pause between two rounds of queries to the running servers.
     pub(crate) interval: Duration,
     pub(crate) access: Access,
     pub(crate) credentials: Credentials,
-    pub(crate) reload: Reload,
+    pub(crate) reload: ReloadCredentials,
 }
 
 /// The replies from one round of queries to all running Redis servers.
 #[derive(Debug, Default)]
-pub(super) struct Round {
+pub(super) struct LiveQueryRound {
     /// The round's sequence number, from 1; 0 until the first round has ended.
     pub(super) number: u64,
     pub(super) observations: BTreeMap<ObjectRef, Observation>,
 }
 
-impl Round {
+impl LiveQueryRound {
     /// Adds the replies of a workload's servers to its model.
-    pub(super) fn add_answers(&self, workload: &mut Workload) {
+    pub(super) fn add_server_replies_to_workload(&self, workload: &mut Workload) {
         if let Some(observation) = self.observations.get(&workload.object) {
             observation.clone().add_to(workload);
         }
     }
 }
 
-impl LiveQueries {
+impl LiveQuerySettings {
     /// Queries the servers of the latest audit pass in a loop, and sends each round's replies to `rounds`. Returns when
     /// a channel is closed.
-    pub(super) async fn run(
+    pub(super) async fn query_servers_in_loop(
         &self,
         client: &Client,
         reader: &ClusterReader,
         status: &AuditStatus,
         mut workloads: Receiver<Vec<WorkloadQuery>>,
-        rounds: Sender<Arc<Round>>,
+        rounds: Sender<Arc<LiveQueryRound>>,
     ) {
         let asker = Asker { access: self.access.clone(), cluster: Some(reader.clone()) };
-        let mut survey = Survey { querier: asker, credentials: self.credentials.clone(), forwards: self.forwards };
-        let (mut number, mut history) = (0, VerdictHistory::default());
+        let mut survey = Survey {
+            querier: asker,
+            credentials: self.credentials.clone(),
+            uses_port_forwards: self.uses_port_forward,
+        };
+        let (mut number, mut history) = (0, DiagnosisHistory::default());
         if workloads.changed().await.is_err() {
             return;
         }
         while !rounds.is_closed() {
-            self.reload_into(&mut survey);
+            self.reload_credentials_into(&mut survey);
             let mut queries = workloads.borrow().clone();
             for error in self.addresses.iter().filter_map(|address| address.assign(&mut queries).err()) {
                 tracing::warn!(%error, "a --live-address is skipped");
             }
             match survey.run(&queries, &[]).await {
                 Ok(Surveyed { observations, mut verdicts }) => {
-                    add_proxies(&mut verdicts, reader, &queries).await;
-                    history.count(verdicts, status);
-                    history.write_events(client, &queries).await;
+                    add_proxy_failures_to_verdicts(&mut verdicts, reader, &queries).await;
+                    history.record_round_and_update_metrics(verdicts, status);
+                    history.write_pending_events(client, &queries).await;
                     number += 1;
                     tracing::debug!(round = number, workloads = queries.len(), "queried the running servers");
                     let observations = queries.into_iter().map(|query| query.object).zip(observations).collect();
-                    rounds.send_replace(Arc::new(Round { number, observations }));
+                    rounds.send_replace(Arc::new(LiveQueryRound { number, observations }));
                 }
                 Err(error) => tracing::warn!(%error, "can't list Pods; the live findings stay as they are"),
             }
@@ -90,7 +94,7 @@ impl LiveQueries {
     }
 
     /// Rereads the credentials into `survey`, so that a rotated Secret takes effect.
-    fn reload_into(&self, survey: &mut Survey) {
+    fn reload_credentials_into(&self, survey: &mut Survey) {
         match (self.reload)() {
             Some(Ok((access, credentials))) => {
                 survey.asker.access = access;
@@ -102,7 +106,11 @@ impl LiveQueries {
     }
 }
 
-async fn add_proxies(verdicts: &mut BTreeMap<ObjectRef, Verdict>, reader: &ClusterReader, queries: &[WorkloadQuery]) {
+async fn add_proxy_failures_to_verdicts(
+    verdicts: &mut BTreeMap<ObjectRef, Verdict>,
+    reader: &ClusterReader,
+    queries: &[WorkloadQuery],
+) {
     for query in queries {
         let Some(verdict) = verdicts.get_mut(&query.object) else { continue };
         let pods = list_proxy_pods(reader, &query.shape.proxies).await;

@@ -14,9 +14,9 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::events::{EventWriter, StoredReports, is_terminating};
-use super::findings::{ClusterFindings, Name};
-use super::report_object::{Digest, MANAGED_BY, ReportObject, StoredReport};
+use super::events::{FindingEventWriter, StoredReports, is_namespace_terminating_error};
+use super::findings::{ClusterFindings, NamespacedReportName};
+use super::report_object::{MANAGED_BY, ReportDigest, ReportObject, StoredReport};
 use crate::cluster::{
     ApiError, KindWatchState, WatchedObject, api_resource_for_kind, await_request_with_timeout,
     create_watch_state_channel, watch_kind,
@@ -24,42 +24,42 @@ use crate::cluster::{
 use crate::kubernetes::Kind;
 
 /// The kinds of reports, the preferred one first.
-const KINDS: [Kind; 2] = [Kind::REPORT, Kind::POLICY_REPORT];
+const REPORT_KINDS: [Kind; 2] = [Kind::REPORT, Kind::POLICY_REPORT];
 /// The timeout for applying or deleting one report.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent writes of reports.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_WRITES: usize = 4;
 /// The delay before the first retry of failed writes. It doubles with each further retry.
 const INITIAL_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The longest delay between two retries of failed writes.
 const MAX_RETRY_DELAY: Duration = Duration::from_mins(1);
 /// The longest time that the watch is expected to take to deliver a report that was just written.
-const MAX_LAG: Duration = Duration::from_secs(10);
+const MAX_WATCH_LAG: Duration = Duration::from_secs(10);
 /// The delay after a stored report changes, so that a burst of changes is handled at once.
-const GATHERING: Duration = Duration::from_millis(200);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 
 /// The task that creates, updates and deletes report objects.
 pub(super) struct ReportWriter {
-    kinds: Vec<ReportKind>,
-    events: EventWriter,
+    kinds: Vec<ReportKindWriter>,
+    events: FindingEventWriter,
     is_absence_logged: bool,
     /// The watch tasks, which are aborted when this set is dropped.
     _tasks: JoinSet<()>,
 }
 
 /// One API kind of report, with the watch on Plimsoll's objects of that kind.
-struct ReportKind {
+struct ReportKindWriter {
     client: Client,
     resource: ApiResource,
     stored: Receiver<KindWatchState<StoredReport>>,
     /// The last write of each report, with the resulting `resourceVersion`. Without this, a report would be rewritten
     /// for ever if the cluster's CRD drops one of its fields.
-    written: BTreeMap<Name, WrittenReport>,
+    written: BTreeMap<NamespacedReportName, WrittenReport>,
 }
 
 /// A record of this process's last write of one report.
 struct WrittenReport {
-    digest: Digest,
+    digest: ReportDigest,
     version: Option<String>,
     time: Instant,
     /// True once the watch has delivered this write. Until then, the watch's copy of the report is older.
@@ -67,14 +67,14 @@ struct WrittenReport {
 }
 
 /// A pending write to one report object.
-enum Change<'a> {
-    Apply(&'a Name, &'a ReportObject),
-    Delete(Name),
+enum ReportWrite<'a> {
+    Apply(&'a NamespacedReportName, &'a ReportObject),
+    Delete(NamespacedReportName),
 }
 
-impl<'a> Change<'a> {
+impl<'a> ReportWrite<'a> {
     /// Returns the name and content of the report to apply; `None` for a deletion.
-    fn report(&self) -> Option<(&'a Name, &'a ReportObject)> {
+    fn report_to_apply(&self) -> Option<(&'a NamespacedReportName, &'a ReportObject)> {
         match self {
             Self::Apply(name, report) => Some((name, report)),
             Self::Delete(_) => None,
@@ -86,7 +86,7 @@ impl ReportWriter {
     pub(super) fn start_watches(client: &Client, namespace: Option<&str>) -> Self {
         let mut tasks = JoinSet::new();
         let mut kinds = Vec::new();
-        for kind in &KINDS {
+        for kind in &REPORT_KINDS {
             let resource = api_resource_for_kind(kind);
             let api: Api<WatchedObject> = match namespace {
                 Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
@@ -97,20 +97,20 @@ impl ReportWriter {
             tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| {
                 Some(StoredReport::from_object(object))
             }));
-            kinds.push(ReportKind { client: client.clone(), resource, stored, written: BTreeMap::new() });
+            kinds.push(ReportKindWriter { client: client.clone(), resource, stored, written: BTreeMap::new() });
         }
-        let events = EventWriter::new(client.clone());
+        let events = FindingEventWriter::new(client.clone());
         Self { kinds, events, is_absence_logged: false, _tasks: tasks }
     }
 
     /// Reconciles the reports whenever the findings or the stored reports change, until the `findings` channel is
     /// closed.
-    pub(super) async fn run(mut self, mut findings: Receiver<Option<Arc<ClusterFindings>>>) {
+    pub(super) async fn reconcile_in_loop(mut self, mut findings: Receiver<Option<Arc<ClusterFindings>>>) {
         let mut pause = INITIAL_RETRY_DELAY;
         loop {
             let latest = findings.borrow_and_update().clone();
             let is_complete = match latest {
-                Some(findings) => self.write_all(&findings).await,
+                Some(findings) => self.try_reconcile_all_kinds(&findings).await,
                 None => true,
             };
             if !is_complete {
@@ -121,19 +121,19 @@ impl ReportWriter {
             pause = INITIAL_RETRY_DELAY;
             tokio::select! {
                 changed = findings.changed() => if changed.is_err() { return },
-                () = self.reports_changed() => sleep(GATHERING).await,
+                () = self.wait_for_stored_report_change() => sleep(DEBOUNCE_DELAY).await,
             }
         }
     }
 
-    async fn reports_changed(&mut self) {
+    async fn wait_for_stored_report_change(&mut self) {
         let changes: Vec<_> = self.kinds.iter_mut().map(|kind| Box::pin(kind.stored.changed())).collect();
         let _ = select_all(changes).await;
     }
 
     /// Applies and deletes reports until they match `findings`. Returns false if a write failed, or if another process
     /// writes the same reports.
-    async fn write_all(&mut self, findings: &ClusterFindings) -> bool {
+    async fn try_reconcile_all_kinds(&mut self, findings: &ClusterFindings) -> bool {
         for kind in &mut self.kinds {
             let _ = kind.stored.wait_for(KindWatchState::is_current_or_forbidden).await;
         }
@@ -150,80 +150,84 @@ impl ReportWriter {
         let no_findings = ClusterFindings::default();
         let stored: Vec<StoredReports> =
             self.kinds.iter().filter_map(|kind| kind.stored.borrow().objects.clone()).collect();
-        self.events.update(stored.clone(), |name| findings.reports.contains_key(name));
+        self.events.sync_with_stored_reports(stored.clone(), |name| findings.reports.contains_key(name));
         for (index, kind) in self.kinds.iter_mut().enumerate() {
             // Only the preferred kind gets reports, so reports written before that kind was installed move to it.
             let reports = if index == preferred { &findings.reports } else { &no_findings.reports };
-            is_complete &= kind.write(reports, findings, &stored, &mut self.events).await;
+            is_complete &= kind.try_reconcile_reports(reports, findings, &stored, &mut self.events).await;
         }
         is_complete
     }
 }
 
-impl ReportKind {
+impl ReportKindWriter {
     /// Makes the stored reports of this kind equal to `reports`. Returns false if a write failed, or if another process
     /// writes the same reports.
-    async fn write(
+    async fn try_reconcile_reports(
         &mut self,
-        reports: &BTreeMap<Name, Arc<ReportObject>>,
+        reports: &BTreeMap<NamespacedReportName, Arc<ReportObject>>,
         findings: &ClusterFindings,
         all_stored: &[StoredReports],
-        events: &mut EventWriter,
+        events: &mut FindingEventWriter,
     ) -> bool {
         let stored = self.stored.borrow_and_update().objects.clone().unwrap_or_default();
         self.written.retain(|name, _| reports.contains_key(name));
         for (name, written) in &mut self.written {
-            let seen = stored.get(name).map(|stored| parse_version(stored.version.as_ref()));
-            written.is_seen |= seen.is_some_and(|seen| seen >= parse_version(written.version.as_ref()));
+            let seen = stored.get(name).map(|stored| parse_resource_version(stored.version.as_ref()));
+            written.is_seen |= seen.is_some_and(|seen| seen >= parse_resource_version(written.version.as_ref()));
         }
-        let changes = self.changes(&stored, reports, findings);
-        let written: Vec<_> = changes.iter().filter_map(Change::report).collect();
-        events.report(&written).await;
+        let changes = self.list_needed_writes(&stored, reports, findings);
+        let written: Vec<_> = changes.iter().filter_map(ReportWrite::report_to_apply).collect();
+        events.write_events_for_new_findings(&written).await;
         if changes.is_empty() {
             return true;
         }
         let is_contested = changes.iter().any(|change| match change {
-            Change::Apply(name, report) => self.is_contested(stored.get(*name), name, report),
-            Change::Delete(_) => false,
+            ReportWrite::Apply(name, report) => self.was_overwritten_by_another_writer(stored.get(*name), name, report),
+            ReportWrite::Delete(_) => false,
         });
         if is_contested {
             tracing::warn!("somebody else writes these reports: does another `audit --watch` run, by other policies?");
         }
-        self.make_all(&changes, all_stored).await && !is_contested
+        self.try_send_all_writes(&changes, all_stored).await && !is_contested
     }
 
     /// Lists the writes that store `reports` and delete Plimsoll's other reports of this kind.
-    fn changes<'a>(
+    fn list_needed_writes<'a>(
         &self,
-        stored: &BTreeMap<Name, StoredReport>,
-        reports: &'a BTreeMap<Name, Arc<ReportObject>>,
+        stored: &BTreeMap<NamespacedReportName, StoredReport>,
+        reports: &'a BTreeMap<NamespacedReportName, Arc<ReportObject>>,
         findings: &ClusterFindings,
-    ) -> Vec<Change<'a>> {
-        let wanted = reports.iter().filter(|(name, report)| !self.is_stored(stored.get(*name), name, report));
-        let mut changes: Vec<Change> = wanted.map(|(name, report)| Change::Apply(name, report)).collect();
+    ) -> Vec<ReportWrite<'a>> {
+        let wanted =
+            reports.iter().filter(|(name, report)| !self.is_report_up_to_date(stored.get(*name), name, report));
+        let mut changes: Vec<ReportWrite> = wanted.map(|(name, report)| ReportWrite::Apply(name, report)).collect();
         for (name, report) in stored.iter().filter(|(name, _)| !reports.contains_key(*name)) {
-            let is_known = !findings.unread_kinds.contains(report.kind.as_str()) && !findings.undecided.contains(name);
+            let is_known =
+                !findings.unread_kinds.contains(report.kind.as_str()) && !findings.undecided_reports.contains(name);
             if is_known {
-                changes.push(Change::Delete(name.clone()));
+                changes.push(ReportWrite::Delete(name.clone()));
             }
         }
         changes
     }
 
     /// Sends the writes to the API server. Returns true if all of them succeeded.
-    async fn make_all(&mut self, changes: &[Change<'_>], all_stored: &[StoredReports]) -> bool {
+    async fn try_send_all_writes(&mut self, changes: &[ReportWrite<'_>], all_stored: &[StoredReports]) -> bool {
         let (mut applied, mut deleted, mut failed) = (0, 0, 0);
-        for changes in changes.chunks(AT_ONCE) {
-            let writes: Vec<_> =
-                changes.iter().map(|change| apply_change(&self.client, &self.resource, change, all_stored)).collect();
+        for changes in changes.chunks(MAX_CONCURRENT_WRITES) {
+            let writes: Vec<_> = changes
+                .iter()
+                .map(|change| apply_or_delete_report(&self.client, &self.resource, change, all_stored))
+                .collect();
             for (result, change) in join_all(writes).await.into_iter().zip(changes) {
                 match (result, change) {
                     (Err(error), _) => {
                         failed += 1;
                         tracing::debug!(%error, "a report can't be written");
                     }
-                    (Ok(_), Change::Delete(_)) => deleted += 1,
-                    (Ok(version), Change::Apply(name, report)) => {
+                    (Ok(_), ReportWrite::Delete(_)) => deleted += 1,
+                    (Ok(version), ReportWrite::Apply(name, report)) => {
                         applied += 1;
                         let (digest, time) = (report.digest, Instant::now());
                         self.written.insert((*name).clone(), WrittenReport { digest, version, time, is_seen: false });
@@ -236,60 +240,70 @@ impl ReportKind {
     }
 
     /// Returns true if this process has already written this content, and another writer has changed the report since.
-    fn is_contested(&self, stored: Option<&StoredReport>, name: &Name, report: &ReportObject) -> bool {
+    fn was_overwritten_by_another_writer(
+        &self,
+        stored: Option<&StoredReport>,
+        name: &NamespacedReportName,
+        report: &ReportObject,
+    ) -> bool {
         let Some((stored, written)) = stored.zip(self.written.get(name)) else { return false };
         written.digest == report.digest
-            && parse_version(stored.version.as_ref()) > parse_version(written.version.as_ref())
+            && parse_resource_version(stored.version.as_ref()) > parse_resource_version(written.version.as_ref())
     }
 
-    fn is_stored(&self, stored: Option<&StoredReport>, name: &Name, report: &ReportObject) -> bool {
+    fn is_report_up_to_date(
+        &self,
+        stored: Option<&StoredReport>,
+        name: &NamespacedReportName,
+        report: &ReportObject,
+    ) -> bool {
         let written = self.written.get(name).filter(|written| written.digest == report.digest);
-        let is_under_way = written.is_some_and(|written| !written.is_seen && written.time.elapsed() < MAX_LAG);
+        let is_under_way = written.is_some_and(|written| !written.is_seen && written.time.elapsed() < MAX_WATCH_LAG);
         let Some(stored) = stored else { return is_under_way };
         let is_as_written = written.is_some_and(|written| written.version == stored.version);
         is_under_way || is_as_written || stored.digest == report.digest
     }
 }
 
-fn parse_version(version: Option<&String>) -> Option<u64> {
+fn parse_resource_version(version: Option<&String>) -> Option<u64> {
     version?.parse().ok()
 }
 
 /// The error for a report that could not be applied or deleted.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{namespace}/{name}: {error}")]
-struct WriteError {
+struct ReportWriteError {
     namespace: String,
     name: String,
     error: ApiError,
 }
 
 /// Applies or deletes one report. Returns the new `resourceVersion`; `None` if the report does not exist afterwards.
-async fn apply_change(
+async fn apply_or_delete_report(
     client: &Client,
     resource: &ApiResource,
-    change: &Change<'_>,
+    change: &ReportWrite<'_>,
     all_stored: &[StoredReports],
-) -> Result<Option<String>, WriteError> {
-    let (Change::Apply((namespace, name), _) | Change::Delete((namespace, name))) = change;
+) -> Result<Option<String>, ReportWriteError> {
+    let (ReportWrite::Apply((namespace, name), _) | ReportWrite::Delete((namespace, name))) = change;
     let api: Api<WatchedObject> = Api::namespaced_with(client.clone(), namespace, resource);
     let work = async {
         match change {
-            Change::Apply(key, report) => {
+            ReportWrite::Apply(key, report) => {
                 let earlier: Vec<&StoredReport> = all_stored.iter().filter_map(|stored| stored.get(*key)).collect();
-                let manifest = report.manifest(resource, &earlier, Timestamp::now());
+                let manifest = report.build_manifest_to_apply(resource, &earlier, Timestamp::now());
                 match api.patch(name, &PatchParams::apply(MANAGED_BY.1).force(), &Patch::Apply(&manifest)).await {
                     // The namespace is being deleted, so a retry would only delay the reports of other namespaces.
-                    Err(error) if is_terminating(&error) => Ok(None),
+                    Err(error) if is_namespace_terminating_error(&error) => Ok(None),
                     stored => stored.map(|stored| stored.0.metadata.resource_version),
                 }
             }
-            Change::Delete(_) => api.delete(name, &DeleteParams::default()).await.map(|_| None),
+            ReportWrite::Delete(_) => api.delete(name, &DeleteParams::default()).await.map(|_| None),
         }
     };
     match await_request_with_timeout(WRITE_TIMEOUT, work).await {
         Ok(version) => Ok(version),
         Err(ApiError::Answered(404)) => Ok(None), // The report or its namespace is already gone.
-        Err(error) => Err(WriteError { namespace: namespace.clone(), name: name.clone(), error }),
+        Err(error) => Err(ReportWriteError { namespace: namespace.clone(), name: name.clone(), error }),
     }
 }

@@ -12,7 +12,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::findings::{ClusterFindings, FindingKind};
+use super::findings::{ClusterFindings, FindingCountKey};
 use crate::audit::outages::Outage;
 use crate::cluster::{MAX_SERIES, overflow_metric_labels};
 use crate::diagnosis::Diagnosis;
@@ -22,25 +22,25 @@ use crate::rules::OutageCause;
 /// The state of one replica of the continuous audit, for its readiness probe and its metrics.
 #[derive(Default)]
 pub(crate) struct AuditStatus {
-    is_working: AtomicBool,
-    latest: ArcSwapOption<Look>,
+    is_leader: AtomicBool,
+    latest: ArcSwapOption<AuditPassTotals>,
     outages: ArcSwap<Vec<OutageLabels>>,
     verdicts: ArcSwap<Vec<VerdictLabels>>,
 }
 
 /// The totals of the latest audit pass.
-struct Look {
+struct AuditPassTotals {
     time: Timestamp,
     workloads: usize,
-    findings: BTreeMap<FindingKind, usize>,
+    findings: BTreeMap<FindingCountKey, usize>,
 }
 
 /// A guard that marks this replica as the leader. Dropping it clears the replica's findings from the metrics.
-pub(super) struct Working<'a>(&'a AuditStatus);
+pub(super) struct LeaderGuard<'a>(&'a AuditStatus);
 
-impl Drop for Working<'_> {
+impl Drop for LeaderGuard<'_> {
     fn drop(&mut self) {
-        self.0.is_working.store(false, Ordering::Release);
+        self.0.is_leader.store(false, Ordering::Release);
         self.0.latest.store(None);
         self.0.outages.store(Arc::default());
         self.0.verdicts.store(Arc::default());
@@ -71,7 +71,7 @@ impl OutageLabels {
             kind: workload.kind.clone(),
             workload: workload.name.clone(),
             state: if outage.is_down { "down" } else { "degraded" },
-            obstacle: outage.obstacle.name(),
+            obstacle: outage.cause.name(),
         }
     }
 }
@@ -99,38 +99,42 @@ impl VerdictLabels {
 }
 
 impl AuditStatus {
-    pub(super) fn record_verdicts(&self, verdicts: Vec<VerdictLabels>) {
+    pub(super) fn set_verdict_metrics(&self, verdicts: Vec<VerdictLabels>) {
         self.verdicts.store(Arc::new(verdicts));
     }
 
-    pub(super) fn record_outages(&self, outages: Vec<OutageLabels>) {
+    pub(super) fn set_outage_metrics(&self, outages: Vec<OutageLabels>) {
         self.outages.store(Arc::new(outages));
     }
 
-    pub(super) fn begin_work(&self) -> Working<'_> {
-        self.is_working.store(true, Ordering::Release);
-        Working(self)
+    pub(super) fn mark_as_leader(&self) -> LeaderGuard<'_> {
+        self.is_leader.store(true, Ordering::Release);
+        LeaderGuard(self)
     }
 
-    pub(super) fn record_look(&self, findings: &ClusterFindings) {
-        let totals = Look { time: Timestamp::now(), workloads: findings.workloads, findings: findings.counts.clone() };
+    pub(super) fn record_audit_pass(&self, findings: &ClusterFindings) {
+        let totals = AuditPassTotals {
+            time: Timestamp::now(),
+            workloads: findings.workloads,
+            findings: findings.counts.clone(),
+        };
         self.latest.store(Some(Arc::new(totals)));
     }
 
     /// Returns the reason why the readiness probe fails; `None` if the replica is ready or is a standby.
-    pub(crate) fn obstacle(&self) -> Option<&'static str> {
-        let has_looked = !self.is_working.load(Ordering::Acquire) || self.latest.load().is_some();
+    pub(crate) fn not_ready_reason(&self) -> Option<&'static str> {
+        let has_looked = !self.is_leader.load(Ordering::Acquire) || self.latest.load().is_some();
         if has_looked { None } else { Some("the cluster was not looked at yet\n") }
     }
 
     /// Returns the metrics as OpenMetrics text. A standby replica exports only the `leader` gauge.
-    pub(crate) fn metrics(&self) -> String {
+    pub(crate) fn encode_metrics(&self) -> String {
         let mut registry = Registry::with_prefix("plimsoll_audit");
         let leader: Gauge = Gauge::default();
-        leader.set(self.is_working.load(Ordering::Acquire).into());
+        leader.set(self.is_leader.load(Ordering::Acquire).into());
         registry.register("leader", "Whether this replica works; the others wait to take over", leader);
         if let Some(totals) = &*self.latest.load() {
-            totals.register(&mut registry);
+            totals.register_metrics(&mut registry);
             let outages: Family<OutageLabels, Gauge> = Family::default();
             for labels in self.outages.load().iter().take(MAX_SERIES) {
                 outages.get_or_create(labels).set(1);
@@ -149,12 +153,12 @@ impl AuditStatus {
     }
 }
 
-impl Look {
-    fn register(&self, registry: &mut Registry) {
+impl AuditPassTotals {
+    fn register_metrics(&self, registry: &mut Registry) {
         let findings: Family<FindingLabels, Gauge> = Family::default();
         // The most severe findings get their own series. Beyond `MAX_SERIES`, the rest share the namespace `_others`.
         for (index, (kind, count)) in self.findings.iter().rev().enumerate() {
-            let FindingKind { severity, rule, namespace } = kind;
+            let FindingCountKey { severity, rule, namespace } = kind;
             let has_own_series = index < MAX_SERIES;
             let (rule, namespace) = if has_own_series {
                 (rule.to_string(), namespace.clone())
@@ -183,19 +187,19 @@ mod tests {
     #[test]
     fn limits_the_number_of_metric_series() {
         let status = AuditStatus::default();
-        let working = status.begin_work();
-        assert!(status.obstacle().is_some());
+        let working = status.mark_as_leader();
+        assert!(status.not_ready_reason().is_some());
         let mut findings = ClusterFindings::default();
         for number in 0..MAX_SERIES + 10 {
             let namespace = format!("shop-{number:04}");
-            findings.counts.insert(FindingKind { severity: Severity::Low, rule: "a".into(), namespace }, 2);
+            findings.counts.insert(FindingCountKey { severity: Severity::Low, rule: "a".into(), namespace }, 2);
         }
-        status.record_look(&findings);
-        assert_eq!(status.obstacle(), None);
-        let text = status.metrics();
+        status.record_audit_pass(&findings);
+        assert_eq!(status.not_ready_reason(), None);
+        let text = status.encode_metrics();
         assert_eq!(text.lines().filter(|line| line.starts_with("plimsoll_audit_findings{")).count(), MAX_SERIES + 1);
         assert!(text.contains(r#"plimsoll_audit_findings{rule="a",severity="low",namespace="_others"} 20"#), "{text}");
         drop(working);
-        assert!(!status.metrics().contains("findings"), "another replica tells them now");
+        assert!(!status.encode_metrics().contains("findings"), "another replica tells them now");
     }
 }

@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::findings::ClusterFindings;
-use super::judged_cluster::JudgedCluster;
-use super::objects::ObservedCluster;
+use super::judged_cluster::ClusterFindingsCache;
+use super::objects::WatchedClusterSnapshot;
 use crate::audit::scan::AuditScope;
 use crate::cluster::ReadError;
 use crate::engine::testing::decide;
@@ -26,7 +26,7 @@ const RELEASES: [&str; 4] = [
 ];
 
 /// The test cluster's other objects: a Namespace, its limits, a PodDisruptionBudget, a policy and an exception.
-const AROUND: &str = "
+const OTHER_OBJECTS: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {tier: gold}}}
 ---
 {apiVersion: v1, kind: LimitRange, metadata: {name: sizes, namespace: shop}, spec: {limits: [{type: Container, default: {memory: 1Gi}}]}}
@@ -47,7 +47,7 @@ spec: {workload: {apiVersion: apps/v1, kind: Deployment, namespace: shop, name: 
 ";
 
 /// An in-memory cluster. Each object has an original and a changed version, and may be deleted.
-struct World {
+struct TestCluster {
     objects: Vec<(Arc<Value>, Arc<Value>, Presence)>,
     /// A kind that can't be read.
     unread: Option<&'static Kind>,
@@ -75,9 +75,9 @@ fn edits() -> impl Strategy<Value = Vec<Edit>> {
     prop::collection::vec(prop_oneof![8 => object, 1 => unread, 1 => Just(Edit::NextDay)], 1..8)
 }
 
-impl World {
+impl TestCluster {
     fn new() -> Self {
-        let texts = RELEASES.into_iter().chain([AROUND]);
+        let texts = RELEASES.into_iter().chain([OTHER_OBJECTS]);
         let mut objects = Vec::new();
         for mut object in texts.flat_map(|text| serde_saphyr::from_multiple::<Value>(text).unwrap()) {
             object["metadata"]["uid"] = json!(ObjectRef::of(&object).to_string());
@@ -101,13 +101,13 @@ impl World {
         }
     }
 
-    fn find(&mut self, kind: &str, name: &str) -> &mut Presence {
+    fn presence_mut(&mut self, kind: &str, name: &str) -> &mut Presence {
         let mut objects = self.objects.iter_mut();
         let found = objects.find(|(object, ..)| object["kind"] == kind && object["metadata"]["name"] == name);
         &mut found.unwrap().2
     }
 
-    fn observe(&self) -> ObservedCluster {
+    fn take_snapshot(&self) -> WatchedClusterSnapshot {
         let mut objects = Vec::new();
         for (first, changed, presence) in &self.objects {
             let object = if *presence == Presence::Changed { changed } else { first };
@@ -117,12 +117,12 @@ impl World {
             }
         }
         let unread: Vec<_> = self.unread.iter().map(|kind| (*kind, ReadError::Forbidden)).collect();
-        let unseen = AuditScope::default().unseen(&unread);
-        ObservedCluster { objects, unread, unseen, reach: WebhookNamespaceSelectors::default() }
+        let unseen = AuditScope::default().describe_unseen_objects(&unread);
+        WatchedClusterSnapshot { objects, unread, unseen, reach: WebhookNamespaceSelectors::default() }
     }
 
     fn policies(&self) -> Policies {
-        let ObservedCluster { objects, .. } = self.observe();
+        let WatchedClusterSnapshot { objects, .. } = self.take_snapshot();
         let own =
             objects.iter().filter(|object| ObjectRef::of(object).group() == "plimsoll.dev").map(|object| &**object);
         let namespaces = objects.iter().filter(|object| object["kind"] == "Namespace");
@@ -134,8 +134,8 @@ impl World {
         policies.at(now)
     }
 
-    fn look(&self, judged: &mut JudgedCluster) -> ClusterFindings {
-        judged.look(self.observe(), &self.policies())
+    fn run_audit_pass(&self, judged: &mut ClusterFindingsCache) -> ClusterFindings {
+        judged.run_audit_pass(self.take_snapshot(), &self.policies())
     }
 }
 
@@ -173,25 +173,25 @@ proptest! {
 
     #[test]
     fn cached_findings_equal_a_fresh_audit_after_any_edits(edits in edits()) {
-        let mut world = World::new();
-        let mut judged = JudgedCluster::default();
-        let mut findings = world.look(&mut judged);
+        let mut world = TestCluster::new();
+        let mut judged = ClusterFindingsCache::default();
+        let mut findings = world.run_audit_pass(&mut judged);
         for edit in &edits {
             world.apply(edit);
-            findings = world.look(&mut judged);
+            findings = world.run_audit_pass(&mut judged);
         }
-        prop_assert_eq!(findings, world.look(&mut JudgedCluster::default()));
+        prop_assert_eq!(findings, world.run_audit_pass(&mut ClusterFindingsCache::default()));
     }
 }
 
 #[test]
 fn judges_only_the_affected_workloads_again() {
-    let mut world = World::new();
-    let mut judged = JudgedCluster::default();
-    let mut before = world.look(&mut judged);
+    let mut world = TestCluster::new();
+    let mut judged = ClusterFindingsCache::default();
+    let mut before = world.run_audit_pass(&mut judged);
     let mut changed_reports = |kind: &str, name: &str, presence: Presence| {
-        *world.find(kind, name) = presence;
-        let findings = world.look(&mut judged);
+        *world.presence_mut(kind, name) = presence;
+        let findings = world.run_audit_pass(&mut judged);
         let is_new =
             |(name, report): &(_, &Arc<_>)| before.reports.get(*name).is_none_or(|old| !Arc::ptr_eq(old, report));
         let names = findings.reports.iter().filter(is_new).map(|((_, name), _)| name.trim_start_matches("plimsoll-"));
@@ -222,35 +222,35 @@ fn judges_only_the_affected_workloads_again() {
 /// A kind that becomes unreadable counts as a change, even if it had no objects.
 #[test]
 fn judges_again_when_a_kind_becomes_unreadable() {
-    let mut world = World::new();
-    let mut judged = JudgedCluster::default();
-    *world.find("ConfigMap", "sessions") = Presence::Gone;
-    let before = world.look(&mut judged);
+    let mut world = TestCluster::new();
+    let mut judged = ClusterFindingsCache::default();
+    *world.presence_mut("ConfigMap", "sessions") = Presence::Gone;
+    let before = world.run_audit_pass(&mut judged);
     let kind = Kind::find("", "ConfigMap").unwrap();
     world.objects.retain(|(object, ..)| object["kind"] != kind.name);
-    world.look(&mut judged);
+    world.run_audit_pass(&mut judged);
     world.unread = Some(kind);
-    let findings = world.look(&mut judged);
+    let findings = world.run_audit_pass(&mut judged);
     assert_ne!(findings.reports, before.reports);
-    assert_eq!(findings, world.look(&mut JudgedCluster::default()));
+    assert_eq!(findings, world.run_audit_pass(&mut ClusterFindingsCache::default()));
 }
 
 /// The continuous audit, the one-off audit and admission all stop honouring an exception on the same day.
 #[test]
 fn an_exception_expires_at_all_doors_on_the_same_day() {
     const RULE: &str = "memory-limit-missing";
-    let mut world = World::new();
-    let mut judged = JudgedCluster::default();
+    let mut world = TestCluster::new();
+    let mut judged = ClusterFindingsCache::default();
     // The LimitRange is deleted, because it would supply the missing memory limit.
-    *world.find("LimitRange", "sizes") = Presence::Gone;
+    *world.presence_mut("LimitRange", "sizes") = Presence::Gone;
     let name = ObjectRef::new("apps/v1", "Deployment", "shop", "sessions");
     for day in 3..=6 {
         world.day = day;
         let policies = world.policies();
-        let findings = world.look(&mut judged);
+        let findings = world.run_audit_pass(&mut judged);
         let report = findings.reports.get(&("shop".to_owned(), "plimsoll-deployment-sessions".to_owned()));
         let is_reported = format!("{report:?}").contains(RULE);
-        let ObservedCluster { objects, unseen, .. } = world.observe();
+        let WatchedClusterSnapshot { objects, unseen, .. } = world.take_snapshot();
         let set = ManifestSet::of_cluster(objects, 0, unseen);
         let counts = |judged: &[Judged]| {
             judged.iter().any(|judged| judged.finding.rule == *RULE && judged.suppressed_by.is_none())
@@ -274,9 +274,9 @@ fn an_exception_expires_at_all_doors_on_the_same_day() {
 /// A pass of the continuous audit counts the same workloads and findings as a one-off audit.
 #[test]
 fn continuous_audit_matches_a_one_off_audit() {
-    let world = World::new();
-    let findings = world.look(&mut JudgedCluster::default());
-    let ObservedCluster { objects, unseen, .. } = world.observe();
+    let world = TestCluster::new();
+    let findings = world.run_audit_pass(&mut ClusterFindingsCache::default());
+    let WatchedClusterSnapshot { objects, unseen, .. } = world.take_snapshot();
     let set = ManifestSet::of_cluster(objects, 0, unseen);
     let workloads = set.workloads();
     let judged = judge_workloads(&world.policies(), &workloads);

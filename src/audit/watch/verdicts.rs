@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kube::Client;
 use tokio::time::Instant;
 
-use super::events::{AT_RISK, MAX_AT_ONCE, RENEWAL, write_outage};
+use super::events::{AT_RISK_EVENT, EVENT_RENEWAL_INTERVAL, MAX_EVENT_BURST, write_outage_event};
 use super::findings::{ROUNDS_TO_CLEAR, ROUNDS_TO_CONFIRM};
 use super::status::{AuditStatus, VerdictLabels};
 use crate::cluster::EventKind;
@@ -13,16 +13,16 @@ use crate::diagnosis::{Diagnosis, ServingState, Verdict};
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 
-const NOT_SERVING: EventKind = EventKind { reason: "RedisNotServing", ..AT_RISK };
-const DEGRADED: EventKind = EventKind { reason: "RedisDegraded", ..AT_RISK };
-const SERVING: EventKind = EventKind { reason: "RedisServing", event_type: "Normal", ..AT_RISK };
+const NOT_SERVING_EVENT: EventKind = EventKind { reason: "RedisNotServing", ..AT_RISK_EVENT };
+const DEGRADED_EVENT: EventKind = EventKind { reason: "RedisDegraded", ..AT_RISK_EVENT };
+const SERVING_EVENT: EventKind = EventKind { reason: "RedisServing", event_type: "Normal", ..AT_RISK_EVENT };
 
 /// The recent diagnoses of each workload's running servers.
 #[derive(Default)]
-pub(super) struct VerdictHistory(BTreeMap<ObjectRef, Tracked>);
+pub(super) struct DiagnosisHistory(BTreeMap<ObjectRef, TrackedDiagnosis>);
 
 #[derive(Default)]
-struct Tracked {
+struct TrackedDiagnosis {
     confirmed: Option<Diagnosis>,
     latest: Option<ServingState>,
     /// The number of consecutive query rounds that had the state `latest`.
@@ -35,33 +35,37 @@ struct Tracked {
     recoveries: u64,
 }
 
-impl VerdictHistory {
-    pub(super) fn count(&mut self, verdicts: BTreeMap<ObjectRef, Verdict>, status: &AuditStatus) {
+impl DiagnosisHistory {
+    pub(super) fn record_round_and_update_metrics(
+        &mut self,
+        verdicts: BTreeMap<ObjectRef, Verdict>,
+        status: &AuditStatus,
+    ) {
         self.0.retain(|workload, _| verdicts.contains_key(workload));
         for (workload, verdict) in verdicts {
-            self.0.entry(workload).or_default().count(verdict.diagnosis);
+            self.0.entry(workload).or_default().record_diagnosis(verdict.diagnosis);
         }
         let mut confirmed: Vec<_> =
             self.0.iter().filter_map(|(name, tracked)| Some((name, tracked.confirmed.as_ref()?))).collect();
         // The worst states come first, because the metric exports only a limited number of series.
         confirmed.sort_by_key(|(_, diagnosis)| diagnosis.state);
-        status.record_verdicts(
+        status.set_verdict_metrics(
             confirmed.into_iter().map(|(name, diagnosis)| VerdictLabels::new(name, diagnosis)).collect(),
         );
     }
 
-    pub(super) async fn write_events(&mut self, client: &Client, queries: &[WorkloadQuery]) {
-        let mut remaining_events = MAX_AT_ONCE;
+    pub(super) async fn write_pending_events(&mut self, client: &Client, queries: &[WorkloadQuery]) {
+        let mut remaining_events = MAX_EVENT_BURST;
         for query in queries {
             if remaining_events == 0 {
                 break;
             }
             let Some(tracked) = self.0.get_mut(&query.object) else { continue };
-            let (Some(kind), Some(diagnosis)) = (tracked.find_due_event(), &tracked.confirmed) else { continue };
+            let (Some(kind), Some(diagnosis)) = (tracked.find_event_to_write(), &tracked.confirmed) else { continue };
             let fingerprint = format!("{} {} {:?} {}", query.object, kind.reason, diagnosis.fault, tracked.recoveries);
             let resource = &query.shape.resource;
             let event = kind.build_event(resource.clone(), &query.uid, &fingerprint, &diagnosis.message);
-            write_outage(client, event, &resource.namespace).await;
+            write_outage_event(client, event, &resource.namespace).await;
             remaining_events -= 1;
             tracked.written = Some(Instant::now());
             tracked.has_warned = diagnosis.is_incident();
@@ -70,8 +74,8 @@ impl VerdictHistory {
     }
 }
 
-impl Tracked {
-    fn count(&mut self, diagnosis: Diagnosis) {
+impl TrackedDiagnosis {
+    fn record_diagnosis(&mut self, diagnosis: Diagnosis) {
         // A server that stops replying has not recovered, so the confirmed incident stays.
         if diagnosis.may_be_down && self.confirmed.as_ref().is_some_and(Diagnosis::is_incident) {
             self.latest = None;
@@ -89,15 +93,15 @@ impl Tracked {
         self.confirmed = Some(diagnosis);
     }
 
-    fn find_due_event(&self) -> Option<&'static EventKind> {
-        if self.written.is_some_and(|time| time.elapsed() < RENEWAL) {
+    fn find_event_to_write(&self) -> Option<&'static EventKind> {
+        if self.written.is_some_and(|time| time.elapsed() < EVENT_RENEWAL_INTERVAL) {
             return None;
         }
         let diagnosis = self.confirmed.as_ref()?;
         match diagnosis.state {
-            ServingState::NotServing => Some(&NOT_SERVING),
-            ServingState::Degraded if diagnosis.is_incident() => Some(&DEGRADED),
-            ServingState::Serving if self.has_warned => Some(&SERVING),
+            ServingState::NotServing => Some(&NOT_SERVING_EVENT),
+            ServingState::Degraded if diagnosis.is_incident() => Some(&DEGRADED_EVENT),
+            ServingState::Serving if self.has_warned => Some(&SERVING_EVENT),
             _ => None,
         }
     }
@@ -111,10 +115,12 @@ mod tests {
     #[test]
     fn keeps_an_outage_while_the_server_does_not_reply() {
         for (may_be_down, state) in [(true, ServingState::NotServing), (false, ServingState::Unknown)] {
-            let mut tracked =
-                Tracked { confirmed: Some(Diagnosis::outage(OutageCause::Full, "")), ..Tracked::default() };
+            let mut tracked = TrackedDiagnosis {
+                confirmed: Some(Diagnosis::outage(OutageCause::Full, "")),
+                ..TrackedDiagnosis::default()
+            };
             for _ in 0..ROUNDS_TO_CLEAR {
-                tracked.count(Diagnosis { may_be_down, ..Diagnosis::unknown("") });
+                tracked.record_diagnosis(Diagnosis { may_be_down, ..Diagnosis::unknown("") });
             }
             assert_eq!(tracked.confirmed.unwrap().state, state);
         }
@@ -122,11 +128,11 @@ mod tests {
 
     #[test]
     fn ignores_a_state_that_lasts_only_one_round() {
-        let (mut tracked, mut reported) = (Tracked::default(), String::new());
+        let (mut tracked, mut reported) = (TrackedDiagnosis::default(), String::new());
         for round in "..x.xx.x...".chars() {
             let state = if round == 'x' { ServingState::NotServing } else { ServingState::Serving };
-            tracked.count(Diagnosis { state, ..Diagnosis::outage(OutageCause::Full, "") });
-            reported.push(if tracked.find_due_event().is_some() { 'x' } else { '.' });
+            tracked.record_diagnosis(Diagnosis { state, ..Diagnosis::outage(OutageCause::Full, "") });
+            reported.push(if tracked.find_event_to_write().is_some() { 'x' } else { '.' });
         }
         assert_eq!(reported, ".....xxxxx.");
     }

@@ -8,7 +8,7 @@ use hyper::Uri;
 use jiff::SignedDuration;
 use kube::Client;
 
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cluster::{ClusterReader, Connection};
 use crate::kubernetes::quote_for_shell;
 
@@ -47,7 +47,7 @@ pub(crate) struct ClusterArgs {
 pub(super) struct Timeout(pub(super) Option<Duration>);
 
 /// The API clients for a cluster, with its default namespace.
-pub(crate) struct Cluster {
+pub(crate) struct ConnectedCluster {
     pub(crate) client: Client,
     pub(crate) reader: ClusterReader,
     /// The namespace of the kubeconfig's context.
@@ -56,21 +56,22 @@ pub(crate) struct Cluster {
 
 impl ClusterArgs {
     /// Creates the API clients for the cluster. No request is sent yet.
-    pub(crate) async fn connect(&self) -> Result<Cluster, Failure> {
-        let client = self.connection().connect().await.map_err(|error| Failure::Usage(error.to_string()))?;
+    pub(crate) async fn connect(&self) -> Result<ConnectedCluster, CliError> {
+        let client =
+            self.to_connection_settings().connect().await.map_err(|error| CliError::Usage(error.to_string()))?;
         let namespace = client.default_namespace().to_owned();
         let reader = ClusterReader::new(client.clone(), self.request_timeout.0);
-        Ok(Cluster { client, reader, namespace })
+        Ok(ConnectedCluster { client, reader, namespace })
     }
 
     /// Returns the cluster's name for messages; `None` if this program runs inside the cluster.
-    pub(crate) fn name(&self) -> Option<String> {
-        self.connection().cluster_display_name()
+    pub(crate) fn cluster_name(&self) -> Option<String> {
+        self.to_connection_settings().cluster_display_name()
     }
 
     /// Formats the options that select the cluster and the user, for a suggested command. Each option starts with a
     /// space.
-    pub(crate) fn repeat(&self) -> String {
+    pub(crate) fn format_as_cli_options(&self) -> String {
         let kubeconfig = self.kubeconfig.as_ref().map(|path| path.display().to_string());
         // The `user:password@` part of the URL is removed, so that no password is printed.
         let server = self.server.as_ref().map(|server| {
@@ -92,7 +93,7 @@ impl ClusterArgs {
         given.collect::<Vec<_>>().concat()
     }
 
-    fn connection(&self) -> Connection {
+    fn to_connection_settings(&self) -> Connection {
         Connection {
             kubeconfig: self.kubeconfig.clone(),
             context: self.context.clone(),
@@ -107,13 +108,13 @@ impl ClusterArgs {
 }
 
 /// Runs `work` to completion on a new single-threaded Tokio runtime.
-pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
     start_runtime()?.block_on(work)
 }
 
-pub(super) fn start_runtime() -> Result<tokio::runtime::Runtime, Failure> {
+pub(super) fn start_runtime() -> Result<tokio::runtime::Runtime, CliError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| Failure::Run(format!("no runtime can be started: {error}")))
+    runtime.map_err(|error| CliError::Run(format!("no runtime can be started: {error}")))
 }
 
 /// The error for an argument that is not a valid timeout.

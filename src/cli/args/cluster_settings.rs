@@ -5,23 +5,23 @@ use clap::Args;
 
 use super::defaults::DefaultsArgs;
 use super::diagnostics::print_note;
-use super::live::add_policies_of;
+use super::live::add_cluster_policies;
 use super::policies::PolicyArgs;
-use super::settings::{Given, Settings};
-use crate::cli::failure::Failure;
-use crate::cli::installed::note_other_settings;
+use super::settings::{ExplicitArguments, Settings};
+use crate::cli::failure::CliError;
+use crate::cli::installed::warn_if_webhook_settings_differ;
 use crate::manifests::ManifestSet;
 use crate::policy::{InstallationDefaults, InstalledWebhookSettings, Policies};
 use crate::report::RunSettings;
 use crate::rules::ruleset::{should_cli_default_to_webhook_settings, should_use_settings_file_in_try_audit_and_adopt};
 
-const WEBHOOK: &str = "the cluster's webhook";
+const WEBHOOK_SOURCE_NAME: &str = "the cluster's webhook";
 
 /// The flag that turns plimsoll.toml off. Flatten it first: clap takes each argument out of the matches as it reads it.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterSettingsArgs {
     #[command(flatten)]
-    pub(crate) given: Given,
+    pub(crate) given: ExplicitArguments,
     /// Ignore plimsoll.toml, whose ruleset and profile are used if it names ruleset 0.4 or later.
     #[arg(long, hide_short_help = true)]
     no_config: bool,
@@ -37,15 +37,15 @@ pub(crate) struct LocalPolicies {
 impl ClusterSettingsArgs {
     /// Returns the profile and the ruleset from the flags, else from plimsoll.toml, else from the installed webhook.
     /// Prints a note that names them, unless both were given as options.
-    pub(crate) fn load_defaults(
+    pub(crate) fn resolve_profile_and_ruleset(
         &self,
         flags: &DefaultsArgs,
         installed: Option<InstallationDefaults>,
     ) -> InstallationDefaults {
-        let mut source = if installed.is_some() { WEBHOOK } else { "the defaults" }.to_owned();
+        let mut source = if installed.is_some() { WEBHOOK_SOURCE_NAME } else { "the defaults" }.to_owned();
         let mut defaults = installed.unwrap_or_default();
-        if let Some(settings) = self.read_shared() {
-            source = settings.name_file().unwrap_or_default();
+        if let Some(settings) = self.read_settings_file_if_applicable() {
+            source = settings.display_path_of_settings_file().unwrap_or_default();
             let file = settings.file;
             defaults.profile = file.profile.unwrap_or(defaults.profile);
             defaults.ruleset = file.ruleset;
@@ -54,7 +54,7 @@ impl ClusterSettingsArgs {
                 defaults.images = file.images;
             }
         }
-        let used = flags.over(defaults.clone());
+        let used = flags.override_defaults(defaults.clone());
         if !self.given.contains("profile") || !self.given.contains("ruleset") {
             let also = if used == defaults { "" } else { ", and your options" };
             print_note(format!("using {} ({source}{also})", used.format_as_cli_flags()));
@@ -63,26 +63,30 @@ impl ClusterSettingsArgs {
     }
 
     /// Loads the policies that `flags` select, with plimsoll.toml as the fallback for missing flags.
-    pub(crate) fn load(&self, flags: &PolicyArgs) -> Result<LocalPolicies, Failure> {
-        let mut settings = self.read_shared().unwrap_or_default();
+    pub(crate) fn load_local_policies(&self, flags: &PolicyArgs) -> Result<LocalPolicies, CliError> {
+        let mut settings = self.read_settings_file_if_applicable().unwrap_or_default();
         settings.given = self.given.clone();
-        let policies = if settings.path.is_some() { flags.with_settings(&settings)?.load()? } else { flags.load()? };
+        let policies = if settings.path.is_some() {
+            flags.with_defaults_from_settings(&settings)?.load_policies()?
+        } else {
+            flags.load_policies()?
+        };
         Ok(LocalPolicies { policies, settings })
     }
 
     /// Returns the profile that plimsoll.toml names, if any, and prints a note that it is used.
-    pub(crate) fn load_profile(&self) -> Option<String> {
-        let settings = self.read_shared()?;
+    pub(crate) fn load_profile_from_settings_file(&self) -> Option<String> {
+        let settings = self.read_settings_file_if_applicable()?;
         let profile = settings.file.profile.clone()?;
-        print_note(format!("using profile {profile} ({})", settings.name_file()?));
+        print_note(format!("using profile {profile} ({})", settings.display_path_of_settings_file()?));
         Some(profile)
     }
 
-    fn read_shared(&self) -> Option<Settings> {
+    fn read_settings_file_if_applicable(&self) -> Option<Settings> {
         if self.no_config {
             return None;
         }
-        match Settings::load_rules(&self.given) {
+        match Settings::load_only_webhook_settings(&self.given) {
             Ok(settings) if should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset) => Some(settings),
             Ok(_) => None,
             // An invalid file is only a note: it may name an older ruleset, under which audits don't read the file.
@@ -97,13 +101,14 @@ impl ClusterSettingsArgs {
 impl LocalPolicies {
     /// Adds the installed webhook's settings and the cluster's policies. Prints a note if this run's settings still
     /// differ from the webhook's.
-    pub(crate) fn beside(
+    pub(crate) fn merge_with_cluster_settings(
         self,
         installed: Option<&InstalledWebhookSettings>,
         set: &ManifestSet,
     ) -> (Policies, RunSettings) {
         let Self { mut policies, settings } = self;
-        let (local, has_policy_files) = (settings.trace(&policies), settings.is_given(&["policy"]));
+        let (local, has_policy_files) =
+            (settings.run_settings_with_their_sources(&policies), settings.is_any_argument_given(&["policy"]));
         let inherits_from_webhook = installed
             .is_some_and(|installed| should_cli_default_to_webhook_settings(installed.defaults.ruleset))
             && !has_policy_files;
@@ -116,17 +121,17 @@ impl LocalPolicies {
                 used.images = if used.images.is_empty() { webhook.images.clone() } else { used.images };
             }
             // plimsoll.toml has no key for `write_to` or `exceptions_in`, so the webhook's values fill them in.
-            if (inherits_from_webhook || settings.path.is_some()) && !settings.is_given(&["write_to"]) {
+            if (inherits_from_webhook || settings.path.is_some()) && !settings.is_any_argument_given(&["write_to"]) {
                 used.write_to = webhook.write_to;
             }
             used.exceptions_namespace = used.exceptions_namespace.or(webhook.exceptions_namespace.clone());
             policies = policies.with_defaults(&used);
         }
-        note_other_settings(&policies, installed);
-        let policies = if has_policy_files { policies } else { add_policies_of(set, &policies) };
+        warn_if_webhook_settings_differ(&policies, installed);
+        let policies = if has_policy_files { policies } else { add_cluster_policies(set, &policies) };
         let mut used = RunSettings::new(&policies);
-        used.profile_from = local.profile_from.or(inherits_from_webhook.then(|| WEBHOOK.to_owned()));
-        used.ruleset_from = local.ruleset_from.or(inherits_from_webhook.then(|| WEBHOOK.to_owned()));
+        used.profile_from = local.profile_from.or(inherits_from_webhook.then(|| WEBHOOK_SOURCE_NAME.to_owned()));
+        used.ruleset_from = local.ruleset_from.or(inherits_from_webhook.then(|| WEBHOOK_SOURCE_NAME.to_owned()));
         (policies.with_namespaces(set.namespaces()), used)
     }
 }

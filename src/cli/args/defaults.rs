@@ -2,8 +2,8 @@
 
 use clap::Args;
 
-use super::policies::WriteTo;
-use super::ruleset_notes::warn_of_unknown;
+use super::policies::WriteToArg;
+use super::ruleset_notes::warn_of_unknown_rulesets;
 use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, MemorySize};
 use crate::rules::Ruleset;
 
@@ -18,7 +18,7 @@ pub(crate) struct DefaultsArgs {
     ruleset: Option<Ruleset>,
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]
-    write_to: Option<WriteTo>,
+    write_to: Option<WriteToArg>,
     /// The memory limit that this installation gives a new server that names no memory.
     #[arg(long, value_name = "SIZE")]
     default_memory: Option<MemorySize>,
@@ -26,17 +26,17 @@ pub(crate) struct DefaultsArgs {
 
 impl DefaultsArgs {
     /// Returns the webhook settings that the flags describe; `None` if no flag is given.
-    pub(crate) fn given(&self) -> Option<InstallationDefaults> {
+    pub(crate) fn to_defaults_if_any_flag_given(&self) -> Option<InstallationDefaults> {
         if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() && self.default_memory.is_none()
         {
             return None;
         }
-        Some(self.over(InstallationDefaults::default()))
+        Some(self.override_defaults(InstallationDefaults::default()))
     }
 
     /// Returns `defaults` with each setting replaced for which a flag is given.
-    pub(crate) fn over(&self, defaults: InstallationDefaults) -> InstallationDefaults {
-        warn_of_unknown(self.ruleset);
+    pub(crate) fn override_defaults(&self, defaults: InstallationDefaults) -> InstallationDefaults {
+        warn_of_unknown_rulesets(self.ruleset);
         InstallationDefaults {
             profile: self.profile.clone().unwrap_or(defaults.profile),
             ruleset: self.ruleset.or(defaults.ruleset),

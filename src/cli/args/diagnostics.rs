@@ -11,7 +11,7 @@ const MAX_PRINTED: usize = 20;
 
 /// Prints at most `MAX_PRINTED` diagnostics to standard error, and counts the rest.
 pub(crate) fn print_diagnostics(diagnostics: &[Diagnostic]) {
-    progress::suspend(|| write_diagnostics(diagnostics, MAX_PRINTED));
+    progress::hide_bar_while(|| write_diagnostics(diagnostics, MAX_PRINTED));
 }
 
 /// Prints a message without a file location to standard error.
@@ -21,7 +21,7 @@ pub(crate) fn print_note(message: String) {
 
 /// Prints all diagnostics to standard error, without a limit.
 pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
-    progress::suspend(|| write_diagnostics(diagnostics, usize::MAX));
+    progress::hide_bar_while(|| write_diagnostics(diagnostics, usize::MAX));
 }
 
 fn write_diagnostics(diagnostics: &[Diagnostic], max_printed: usize) {

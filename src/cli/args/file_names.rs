@@ -5,19 +5,21 @@ use std::ffi::OsString;
 use std::io::{self, Write as _};
 use std::path::Path;
 
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::to_printable_line;
 
 /// The subcommands that are run on untrusted files.
-const COMMANDS: [&str; 3] = ["check", "fix", "inspect"];
+const UNTRUSTED_INPUT_COMMANDS: [&str; 3] = ["check", "fix", "inspect"];
 
 /// Returns the process's arguments, making sure that no file name is parsed as an option. After `--changed`, such a
 /// name gets the prefix `./`. Elsewhere it is an error, since a file called `--strict` must not cancel that option
 /// either.
-pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
+pub(crate) fn escape_or_reject_option_like_file_names(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, CliError> {
     // Only `--max-file-size SIZE` may precede the subcommand, so the subcommand is among the first four arguments.
-    let is_concerned = arguments.iter().take(4).any(|argument| COMMANDS.iter().any(|command| argument == command));
-    let is_separated = arguments.iter().any(|argument| argument == "--" && !is_file_like_option(argument));
+    let is_concerned =
+        arguments.iter().take(4).any(|argument| UNTRUSTED_INPUT_COMMANDS.iter().any(|command| argument == command));
+    let is_separated =
+        arguments.iter().any(|argument| argument == "--" && !is_existing_file_named_like_option(argument));
     if !is_concerned || is_separated {
         return Ok(arguments);
     }
@@ -25,13 +27,13 @@ pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, 
     let mut files = Vec::new();
     // A hook appends each file name once, so an earlier argument with the same text is a real option.
     for (index, argument) in arguments.iter_mut().enumerate().skip(1).rev() {
-        if !is_file_like_option(argument) || files.contains(argument) {
+        if !is_existing_file_named_like_option(argument) || files.contains(argument) {
             continue;
         }
         let name = to_printable_line(&argument.to_string_lossy());
         if changed.is_none_or(|changed| index <= changed) {
             let help = "rename the file, or put `--` between the options and the paths";
-            return Err(Failure::Usage(format!("`{name}` is a file here, and looks like an option; {help}")));
+            return Err(CliError::Usage(format!("`{name}` is a file here, and looks like an option; {help}")));
         }
         let _ = writeln!(io::stderr(), "plimsoll: `{name}` is taken for a changed file, not for an option");
         files.push(argument.clone());
@@ -40,7 +42,7 @@ pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, 
     Ok(arguments)
 }
 
-fn is_file_like_option(argument: &OsString) -> bool {
+fn is_existing_file_named_like_option(argument: &OsString) -> bool {
     argument.len() > 1
         && argument.as_encoded_bytes().starts_with(b"-")
         && Path::new(argument).symlink_metadata().is_ok()

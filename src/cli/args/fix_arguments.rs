@@ -16,7 +16,7 @@ pub(crate) struct FixArguments(Vec<String>);
 
 impl FixArguments {
     /// Formats `paths` and the captured options, quoted for a shell. Each starts with a space.
-    pub(crate) fn write(&self, paths: &[PathBuf]) -> String {
+    pub(crate) fn format_for_shell(&self, paths: &[PathBuf]) -> String {
         let mut words = vec![String::new()];
         for path in paths {
             let path = path.to_string_lossy();

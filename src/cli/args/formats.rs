@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::manifests::find_repository;
-use crate::report::{Checkout, FormatOptions};
+use crate::report::{FormatOptions, RepositoryCheckout};
 
 /// The arguments.
 #[derive(Debug, Clone, Args)]
@@ -20,10 +20,10 @@ pub(crate) struct FormatArgs {
 }
 
 impl FormatArgs {
-    pub(crate) fn options(&self) -> FormatOptions {
+    pub(crate) fn to_format_options(&self) -> FormatOptions {
         FormatOptions {
             sarif_all: self.sarif_all,
-            checkout: find_checkout(),
+            checkout: find_current_repository_checkout(),
             team_label: self.team_label.clone(),
             progress: None,
         }
@@ -32,9 +32,9 @@ impl FormatArgs {
 
 /// Finds the repository root for the current folder: GitLab's `CI_PROJECT_DIR`, else the nearest git repository, else
 /// the current folder.
-fn find_checkout() -> Checkout {
+fn find_current_repository_checkout() -> RepositoryCheckout {
     let current = env::current_dir().unwrap_or_default();
     let project = env::var_os("CI_PROJECT_DIR").map(PathBuf::from).filter(|root| current.starts_with(root));
     let git = || find_repository(&current).map(Path::to_path_buf);
-    Checkout { root: project.or_else(git).unwrap_or_else(|| current.clone()), current }
+    RepositoryCheckout { root: project.or_else(git).unwrap_or_else(|| current.clone()), working_directory: current }
 }

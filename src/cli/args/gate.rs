@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::settings::Settings;
 use super::settings_file::{FailOn, SeverityArg};
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::policy::Action;
 use crate::report::Gate;
 use crate::rules::Severity;
@@ -22,18 +22,19 @@ pub(crate) struct GateArgs {
 
 impl GateArgs {
     /// Returns the failure threshold that `check` uses without flags: the one in plimsoll.toml, or else `low`.
-    pub(crate) fn of_file(settings: &Settings) -> Gate {
-        Self { threshold: settings.file.threshold.unwrap_or(SeverityArg::Low), fail_on: settings.file.fail_on }.gate()
+    pub(crate) fn threshold_from_settings_file(settings: &Settings) -> Gate {
+        Self { threshold: settings.file.threshold.unwrap_or(SeverityArg::Low), fail_on: settings.file.fail_on }
+            .failure_threshold()
     }
 
     /// Returns these arguments with the threshold from plimsoll.toml, unless `--threshold` or `--fail-on` was given.
-    pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
-        if settings.is_given(&["threshold", "fail_on"]) {
+    pub(crate) fn with_defaults_from_settings(&self, settings: &Settings) -> Self {
+        if settings.is_any_argument_given(&["threshold", "fail_on"]) {
             return Self { ..*self };
         }
         let mut threshold = settings.file.threshold.unwrap_or(self.threshold);
         // `--before` fails only for harmful changes, and findings below medium don't count as harm.
-        if settings.is_given(&["before"]) && matches!(threshold, SeverityArg::Info | SeverityArg::Low) {
+        if settings.is_any_argument_given(&["before"]) && matches!(threshold, SeverityArg::Info | SeverityArg::Low) {
             threshold = SeverityArg::Medium;
         }
         Self { threshold, fail_on: settings.file.fail_on }
@@ -44,15 +45,15 @@ impl GateArgs {
     }
 
     /// Rejects `--fail-on outage`. A command that detects no outages would always pass with it.
-    pub(crate) fn refuse_outage(&self) -> Result<(), Failure> {
+    pub(crate) fn reject_fail_on_outage(&self) -> Result<(), CliError> {
         if self.fails_on_outage() {
-            return Err(Failure::Usage("only `plimsoll audit` takes --fail-on outage".to_owned()));
+            return Err(CliError::Usage("only `plimsoll audit` takes --fail-on outage".to_owned()));
         }
         Ok(())
     }
 
     /// Returns the lowest severity or action with which a finding fails the run.
-    pub(crate) fn gate(&self) -> Gate {
+    pub(crate) fn failure_threshold(&self) -> Gate {
         match (self.fail_on, self.threshold) {
             (Some(FailOn::Deny), _) => Gate::Action(Action::Deny),
             (Some(FailOn::Warn), _) => Gate::Action(Action::Warn),

@@ -41,7 +41,7 @@ enum LogLevel {
 impl LogArgs {
     /// Installs the logger and the panic hook. Events from libraries are not logged, because they might quote an
     /// object.
-    pub(crate) fn start(&self) {
+    pub(crate) fn init_logging(&self) {
         let level = match self.log_level {
             LogLevel::Error => LevelFilter::ERROR,
             LogLevel::Warn => LevelFilter::WARN,

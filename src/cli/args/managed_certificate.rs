@@ -28,12 +28,12 @@ pub(crate) struct ManagedCertificateArgs {
 }
 
 impl ManagedCertificateArgs {
-    pub(crate) fn is_given(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.tls_secret.is_some()
     }
 
     /// Returns the names of the certificate's Kubernetes objects; `None` if the certificate comes from files.
-    pub(crate) fn names(&self, default_namespace: &str) -> Option<CertificateNames> {
+    pub(crate) fn to_certificate_object_names(&self, default_namespace: &str) -> Option<CertificateNames> {
         Some(CertificateNames {
             namespace: self.namespace.as_deref().unwrap_or(default_namespace).to_owned(),
             secret: self.tls_secret.clone()?,

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::diagnostics::print_diagnostics;
-use super::merged_notes::merge_repeats;
-use crate::cli::failure::Failure;
+use super::merged_notes::merge_duplicate_notes;
+use crate::cli::failure::CliError;
 use crate::manifests::{ManifestSet, name_unjudged};
 
 /// Which manifests are read.
@@ -40,12 +40,12 @@ impl ManifestArgs {
     }
 
     /// Returns the paths from the command line, or else `-` if standard input is not a terminal.
-    pub(crate) fn paths_or_stdin(&self) -> Result<Vec<PathBuf>, Failure> {
+    pub(crate) fn paths_or_stdin(&self) -> Result<Vec<PathBuf>, CliError> {
         if !self.paths.is_empty() {
             return Ok(self.paths.clone());
         }
         if io::stdin().is_terminal() {
-            return Err(Failure::Usage(
+            return Err(CliError::Usage(
                 "name files or folders, or pipe manifests in: `helm template … | plimsoll check -`".to_owned(),
             ));
         }
@@ -53,9 +53,9 @@ impl ManifestArgs {
     }
 
     /// Reads all manifests, and prints to standard error which could not be read.
-    pub(crate) fn read(&self) -> Result<ManifestSet, Failure> {
+    pub(crate) fn read_manifests(&self) -> Result<ManifestSet, CliError> {
         let manifests = ManifestSet::read(&self.paths_or_stdin()?, self.namespace.as_deref());
-        print_notes(&manifests);
+        print_manifest_diagnostics(&manifests);
         if manifests.objects == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
@@ -64,10 +64,10 @@ impl ManifestArgs {
 }
 
 /// Prints to standard error the notes and errors about manifests that could not be read or are not judged.
-pub(crate) fn print_notes(manifests: &ManifestSet) {
+pub(crate) fn print_manifest_diagnostics(manifests: &ManifestSet) {
     print_diagnostics(&manifests.find_own_objects());
     print_diagnostics(&name_unjudged(&manifests.unjudged));
     print_diagnostics(&manifests.repeats);
-    print_diagnostics(&merge_repeats(&manifests.list_notes()));
+    print_diagnostics(&merge_duplicate_notes(&manifests.list_notes()));
     print_diagnostics(&manifests.diagnostics);
 }

@@ -6,36 +6,36 @@ use crate::manifests::{ManifestSet, name_unjudged};
 use crate::yaml::Diagnostic;
 
 /// The maximum number of other files that a merged note lists by name.
-const MAX_LISTED: usize = 3;
+const MAX_LISTED_FILES: usize = 3;
 
 /// Notes grouped by equal message, in the order of their first appearance.
 #[derive(Default)]
-struct Groups {
+struct DuplicateNoteGroups {
     by_topic: HashMap<String, usize>,
     all: Vec<Vec<Diagnostic>>,
 }
 
 /// Returns the notes of all renderings, with duplicates merged into one note.
-pub(super) fn merge_notes(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
-    let mut groups = Groups::default();
+pub(super) fn merge_duplicate_notes_of_renderings(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
+    let mut groups = DuplicateNoteGroups::default();
     for set in renderings {
         let namespaces = set.list_used_namespaces();
         let lists = [&set.find_own_objects(), &name_unjudged(&set.unjudged), &set.repeats, &set.notes];
         for note in lists.into_iter().flatten() {
-            groups.add(&without_namespaces(&note.message, &namespaces), note);
+            groups.add_note(&strip_namespaces_from_text(&note.message, &namespaces), note);
         }
         for caveat in &set.caveats {
-            groups.add(&without_namespaces(&caveat.topic, &namespaces), &caveat.note);
+            groups.add_note(&strip_namespaces_from_text(&caveat.topic, &namespaces), &caveat.note);
         }
         for error in &set.diagnostics {
-            groups.add(&without_namespaces(&error.message, &namespaces), error);
+            groups.add_note(&strip_namespaces_from_text(&error.message, &namespaces), error);
         }
     }
-    groups.merge()
+    groups.into_one_note_per_group()
 }
 
 /// Removes the namespaces from a note's text, because overlays put the same object into different namespaces.
-fn without_namespaces(topic: &str, namespaces: &BTreeSet<&str>) -> String {
+fn strip_namespaces_from_text(topic: &str, namespaces: &BTreeSet<&str>) -> String {
     let mut topic = topic.to_owned();
     for namespace in namespaces {
         topic = topic.replace(&format!(" {namespace}/"), " ");
@@ -44,16 +44,16 @@ fn without_namespaces(topic: &str, namespaces: &BTreeSet<&str>) -> String {
 }
 
 /// Merges notes with the same message into one note that names the other files.
-pub(crate) fn merge_repeats(notes: &[Diagnostic]) -> Vec<Diagnostic> {
-    let mut groups = Groups::default();
+pub(crate) fn merge_duplicate_notes(notes: &[Diagnostic]) -> Vec<Diagnostic> {
+    let mut groups = DuplicateNoteGroups::default();
     for note in notes {
-        groups.add(&note.message, note);
+        groups.add_note(&note.message, note);
     }
-    groups.merge()
+    groups.into_one_note_per_group()
 }
 
-impl Groups {
-    fn add(&mut self, topic: &str, note: &Diagnostic) {
+impl DuplicateNoteGroups {
+    fn add_note(&mut self, topic: &str, note: &Diagnostic) {
         let topic = format!("{} {topic} {:?}", note.path, note.help);
         let index = *self.by_topic.entry(topic).or_insert(self.all.len());
         match self.all.get_mut(index) {
@@ -63,12 +63,12 @@ impl Groups {
         }
     }
 
-    fn merge(self) -> Vec<Diagnostic> {
+    fn into_one_note_per_group(self) -> Vec<Diagnostic> {
         let mut merged = Vec::new();
         for (first, others) in self.all.iter().filter_map(|group| group.split_first()) {
             let mut note = first.clone();
             let files: Vec<&str> = others.iter().filter_map(|other| other.file.as_deref()).collect();
-            if files.len() > MAX_LISTED {
+            if files.len() > MAX_LISTED_FILES {
                 note.message = format!("{} (likewise in {} more places)", first.message, files.len());
             } else if !files.is_empty() {
                 note.message = format!("{} (likewise in {})", first.message, files.join(", "));

@@ -11,14 +11,14 @@ use clap::{Arg, Args, Command, Error, ValueEnum as _};
 use jiff::Timestamp;
 
 use super::formats::FormatArgs;
-use super::links::refuse_report_link;
-use crate::check::Detail;
-use crate::cli::failure::Failure;
-use crate::cli::output::print;
+use super::links::reject_symlink_in_report_path;
+use crate::check::SourceDetail;
+use crate::cli::failure::CliError;
+use crate::cli::output::print_to_stdout;
 use crate::cli::progress;
 use crate::report::{
-    Difference, DifferenceFormat, Findings, FindingsFormat, FormatOptions, Gate, GroupBy, Overview, Page, Progress,
-    ReportText, RunReport, SavedReport, ShortText, ToText,
+    ChangesSinceReport, Difference, DifferenceFormat, Findings, FindingsFormat, FormatOptions, Gate, GroupBy, Overview,
+    Page, ReportText, RunReport, SavedReport, ShortText, ToText,
 };
 use crate::rules::Severity;
 
@@ -30,7 +30,7 @@ const SHORT: &str = "short";
 pub(crate) struct OutputArgs {
     /// How findings are printed, or with `FORMAT=FILE` written to a file; may be repeated.
     #[arg(short, long, value_name = "FORMAT[=FILE]", value_parser = OutputParser, default_value = "text")]
-    output: Vec<Output>,
+    output: Vec<OutputTarget>,
     /// Write to this file what would be printed.
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
@@ -55,14 +55,14 @@ pub(crate) struct DifferenceOutputArgs {
     /// HTML shows the later report and what has changed. The formats short, csv, junit, github and gitlab list only the
     /// findings that are new or worse.
     #[arg(short, long, value_name = "FORMAT[=FILE]", value_parser = OutputParser, default_value = "text")]
-    output: Vec<Output>,
+    output: Vec<OutputTarget>,
     #[command(flatten)]
     formats: FormatArgs,
 }
 
 /// One output format with its destination.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Output {
+pub(crate) struct OutputTarget {
     format: FindingsFormat,
     /// True for the `short` format, which is a variant of `FindingsFormat::Text`.
     is_short: bool,
@@ -72,7 +72,7 @@ pub(crate) struct Output {
 
 /// The validated formats and destinations of a run. At most one format goes to standard output.
 pub(crate) struct Outputs {
-    targets: Vec<Output>,
+    targets: Vec<OutputTarget>,
     pub(crate) shows_all: bool,
     shows_details: bool,
     options: FormatOptions,
@@ -81,52 +81,52 @@ pub(crate) struct Outputs {
 impl OutputArgs {
     /// Validates the outputs before any work is done. Fails if two formats would go to standard output, or a file would
     /// be written through a symbolic link.
-    pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
-        let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
+    pub(crate) fn validate_into_outputs(&self) -> Result<Outputs, CliError> {
+        let printed: Vec<&OutputTarget> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
-            let name = if second.is_short { SHORT.to_owned() } else { name_format(second.format) };
+            let name = if second.is_short { SHORT.to_owned() } else { cli_name_of_format(second.format) };
             let message = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
-            return Err(Failure::Usage(message));
+            return Err(CliError::Usage(message));
         }
         let mut outputs = self.output.clone();
         match outputs.iter_mut().find(|output| output.file.is_none()) {
             Some(printed) => printed.file.clone_from(&self.output_file),
             None if self.output_file.is_some() => {
-                return Err(Failure::Usage(
+                return Err(CliError::Usage(
                     "--output-file needs a format that names no file: add `-o FORMAT`".to_owned(),
                 ));
             }
             None => {}
         }
-        outputs.iter().filter_map(|output| output.file.as_ref()).try_for_each(refuse_report_link)?;
+        outputs.iter().filter_map(|output| output.file.as_ref()).try_for_each(reject_symlink_in_report_path)?;
         Ok(Outputs {
             targets: outputs,
             shows_all: self.all,
             shows_details: self.details,
-            options: self.formats.options(),
+            options: self.formats.to_format_options(),
         })
     }
 }
 
 impl DifferenceOutputArgs {
-    pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
+    pub(crate) fn validate_into_outputs(&self) -> Result<Outputs, CliError> {
         let (output, formats) = (self.output.clone(), self.formats.clone());
-        OutputArgs { output, output_file: None, all: false, details: false, formats }.resolve()
+        OutputArgs { output, output_file: None, all: false, details: false, formats }.validate_into_outputs()
     }
 }
 
 impl Outputs {
     /// Returns how much detail the check must compute for the chosen formats.
-    pub(crate) fn detail(&self) -> Detail {
+    pub(crate) fn required_detail(&self) -> SourceDetail {
         let shows_edits = self
             .targets
             .iter()
             .any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif | FindingsFormat::Html));
-        match (shows_edits, self.targets.iter().any(Output::is_full_text)) {
-            (false, false) => Detail::Places,
-            (true, false) => Detail::Edits,
-            (false, true) => Detail::Excerpts,
-            (true, true) => Detail::All,
+        match (shows_edits, self.targets.iter().any(OutputTarget::is_full_text)) {
+            (false, false) => SourceDetail::Places,
+            (true, false) => SourceDetail::Edits,
+            (false, true) => SourceDetail::Excerpts,
+            (true, true) => SourceDetail::All,
         }
     }
 
@@ -135,84 +135,98 @@ impl Outputs {
         self.targets.iter().any(|output| !output.is_short)
     }
 
-    pub(crate) fn has_text(&self) -> bool {
-        self.targets.iter().any(Output::is_full_text)
+    pub(crate) fn has_full_text_output(&self) -> bool {
+        self.targets.iter().any(OutputTarget::is_full_text)
     }
 
     /// Returns true if the full text format goes to standard output.
-    pub(crate) fn prints_text(&self) -> bool {
+    pub(crate) fn prints_full_text_to_stdout(&self) -> bool {
         self.targets.iter().any(|output| output.is_full_text() && output.file.is_none())
     }
 
     /// Returns true if the text format only counts minor findings. `--all` and `--threshold info` list them instead.
-    fn is_folded(&self, gate: Gate) -> bool {
+    fn hides_minor_findings(&self, gate: Gate) -> bool {
         !self.shows_all && gate != Gate::Severity(Severity::Info)
     }
 
-    pub(crate) fn is_only_folded_text(&self, gate: Gate) -> bool {
-        self.is_folded(gate)
+    pub(crate) fn writes_only_text_without_minor_findings(&self, gate: Gate) -> bool {
+        self.hides_minor_findings(gate)
             && !self.shows_details
             && self.targets.iter().all(|output| output.is_short || output.is_full_text())
     }
 
     /// Writes the report to every output.
-    pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), Failure> {
+    pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), CliError> {
         // `--details` implies `--all` for a large audit, because its summary table can't show details.
-        let is_folded = self.is_folded(gate) && !(self.shows_details && report.is_of_fleet());
-        let text = ReportText { report, is_folded, is_brief: report.is_brief() && !self.shows_details, gate };
-        if self.targets.iter().all(Output::is_full_text) {
-            self.write(|_, page| text.write_text(page))?;
+        let is_folded =
+            self.hides_minor_findings(gate) && !(self.shows_details && report.has_too_many_workloads_for_details());
+        let text = ReportText {
+            report,
+            is_collapsed: is_folded,
+            is_brief: report.uses_brief_text() && !self.shows_details,
+            gate,
+        };
+        if self.targets.iter().all(OutputTarget::is_full_text) {
+            self.write_to_each_target(|_, page| text.write_text(page))?;
         } else {
-            let saved = SavedReport::of_run(report, Timestamp::now());
+            let saved = SavedReport::from_run_report(report, Timestamp::now());
             let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
-            self.write(|output, page| output.write(&findings, &self.options, page))?;
+            self.write_to_each_target(|output, page| output.write_findings(&findings, &self.options, page))?;
         }
-        for note in report.explain_unnamed_ruleset(gate) {
+        for note in report.explain_passes_due_to_unset_ruleset(gate) {
             let _ = writeln!(io::stderr(), "plimsoll: {note}");
         }
         Ok(())
     }
 
     /// Writes a saved report to every output. `previous` is the preceding report, against which progress is shown.
-    pub(crate) fn write_saved(&self, overview: &Overview, previous: Option<&SavedReport>) -> Result<(), Failure> {
+    pub(crate) fn write_saved_report(
+        &self,
+        overview: &Overview,
+        previous: Option<&SavedReport>,
+    ) -> Result<(), CliError> {
         let mut options = self.options.clone();
-        options.progress = previous.map(|previous| Progress::new(&Difference::new(previous, overview.report)));
+        options.progress =
+            previous.map(|previous| ChangesSinceReport::new(&Difference::new(previous, overview.report)));
         if let GroupBy::Label(key) = &overview.by {
             options.team_label.get_or_insert_with(|| key.clone());
         }
-        let gate = overview.report.sections.gate.unwrap_or_default().gate();
+        let gate = overview.report.sections.gate.unwrap_or_default().to_gate();
         let findings = Findings { text: overview, saved: overview.report, gate, trend: overview.trend };
-        self.write(|output, page| output.write(&findings, &options, page))
+        self.write_to_each_target(|output, page| output.write_findings(&findings, &options, page))
     }
 
-    pub(crate) fn write_difference(&self, difference: &Difference, gate: Gate) -> Result<(), Failure> {
-        self.write(|output, page| {
+    pub(crate) fn write_report_difference(&self, difference: &Difference, gate: Gate) -> Result<(), CliError> {
+        self.write_to_each_target(|output, page| {
             if output.is_short {
-                return ShortText(&difference.report_added()).write_text(page);
+                return ShortText(&difference.build_report_of_new_or_worse_findings()).write_text(page);
             }
-            difference.write_with(output.difference_format(), gate, &self.options, page)
+            difference.write_with_options(output.difference_format(), gate, &self.options, page)
         })
     }
 
     /// Calls `write_output` for every output. Files come first, so that they are written even if standard output is a
     /// pipe that closes early.
-    fn write(&self, write_output: impl Fn(&Output, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
-        progress::finish();
+    fn write_to_each_target(
+        &self,
+        write_output: impl Fn(&OutputTarget, &mut Page<'_>) -> io::Result<()>,
+    ) -> Result<(), CliError> {
+        progress::remove_bar();
         for output in &self.targets {
             let Some(file) = &output.file else { continue };
             let mut out = anstream::StripStream::new(Vec::new());
             let written = write_output(output, &mut Page::new(&mut out, None));
             let written = written.and_then(|()| fs::write(file, out.into_inner()));
-            written.map_err(|error| Failure::Run(format!("{}: {error}", file.display())))?;
+            written.map_err(|error| CliError::Run(format!("{}: {error}", file.display())))?;
         }
         match self.targets.iter().find(|output| output.file.is_none()) {
-            Some(output) => print(|page| write_output(output, page)),
+            Some(output) => print_to_stdout(|page| write_output(output, page)),
             None => Ok(()),
         }
     }
 }
 
-impl Output {
+impl OutputTarget {
     fn difference_format(&self) -> DifferenceFormat {
         match self.format {
             FindingsFormat::Text => DifferenceFormat::Text,
@@ -231,11 +245,11 @@ impl Output {
         self.format == FindingsFormat::Text && !self.is_short
     }
 
-    fn write(&self, findings: &Findings, options: &FormatOptions, page: &mut Page<'_>) -> io::Result<()> {
+    fn write_findings(&self, findings: &Findings, options: &FormatOptions, page: &mut Page<'_>) -> io::Result<()> {
         if self.is_short {
             ShortText(findings.saved).write_text(page)
         } else {
-            findings.write_with(self.format, options, page)
+            findings.write_with_options(self.format, options, page)
         }
     }
 }
@@ -245,15 +259,15 @@ impl Output {
 struct OutputParser;
 
 impl TypedValueParser for OutputParser {
-    type Value = Output;
+    type Value = OutputTarget;
 
-    fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<Output, Error> {
+    fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<OutputTarget, Error> {
         let value = value.to_string_lossy();
         let (format, file) = value.split_once('=').map_or((&*value, None), |(format, file)| (format, Some(file)));
         let is_short = format == SHORT;
         match FindingsFormat::from_str(if is_short { "text" } else { format }, false) {
-            Ok(format) if file != Some("") => Ok(Output { format, is_short, file: file.map(PathBuf::from) }),
-            _ => Err(invalid_value(command, argument, &value)),
+            Ok(format) if file != Some("") => Ok(OutputTarget { format, is_short, file: file.map(PathBuf::from) }),
+            _ => Err(to_invalid_value_error(command, argument, &value)),
         }
     }
 
@@ -267,7 +281,7 @@ fn possible_formats() -> impl Iterator<Item = PossibleValue> {
     FindingsFormat::value_variants().iter().filter_map(FindingsFormat::to_possible_value).chain([short])
 }
 
-fn invalid_value(command: &Command, argument: Option<&Arg>, value: &str) -> Error {
+fn to_invalid_value_error(command: &Command, argument: Option<&Arg>, value: &str) -> Error {
     let mut error = Error::new(ErrorKind::InvalidValue).with_cmd(command);
     if let Some(argument) = argument {
         error.insert(ContextKind::InvalidArg, ContextValue::String(argument.to_string()));
@@ -278,6 +292,6 @@ fn invalid_value(command: &Command, argument: Option<&Arg>, value: &str) -> Erro
     error
 }
 
-fn name_format(format: FindingsFormat) -> String {
+fn cli_name_of_format(format: FindingsFormat) -> String {
     format.to_possible_value().map_or(String::new(), |value| value.get_name().to_owned())
 }

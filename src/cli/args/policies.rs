@@ -6,11 +6,11 @@ use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::links::refuse_links_out;
-use super::ruleset_notes::warn_of_unknown;
-use super::settings::{Given, Settings};
-use super::text_file::{self, POLICIES};
-use crate::cli::failure::Failure;
+use super::links::reject_symlinks_leaving_repository;
+use super::ruleset_notes::warn_of_unknown_rulesets;
+use super::settings::{ExplicitArguments, Settings};
+use super::text_file::{self, POLICY_FILE_DESCRIPTION};
+use crate::cli::failure::CliError;
 use crate::kubernetes::{is_dns_label, quote_for_shell};
 use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies};
 use crate::rules::Ruleset;
@@ -42,7 +42,7 @@ pub(crate) struct PolicyArgs {
     /// A RedisPolicy may name its own in `spec.writeTo`.
     #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum)]
     #[serde(skip_serializing_if = "Option::is_none")]
-    write_to: Option<WriteTo>,
+    write_to: Option<WriteToArg>,
     /// The memory limit of a new server that names no memory, such as 512Mi.
     ///
     /// It counts under every policy. A LimitRange comes first, and a server over existing data gets no default.
@@ -58,13 +58,13 @@ pub(crate) struct PolicyArgs {
     #[serde(skip_serializing_if = "Option::is_none")]
     exceptions_in: Option<String>,
     /// The upper limit on what any policy may do.
-    #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = Mode::Enforce)]
-    mode: Mode,
+    #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = ModeArg::Enforce)]
+    mode: ModeArg,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Mode {
+pub(crate) enum ModeArg {
     /// Report only.
     Observe,
     /// Warn where it would deny or patch.
@@ -75,14 +75,14 @@ pub(crate) enum Mode {
 
 #[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum WriteTo {
+pub(crate) enum WriteToArg {
     /// Into the Pod template.
     Workload,
     /// Into each Pod, which Argo CD does not take for drift.
     Pods,
 }
 
-impl Mode {
+impl ModeArg {
     /// Returns the mode's name as `--mode` takes it.
     pub(crate) fn name(self) -> &'static str {
         policy::Mode::from(self).name()
@@ -90,42 +90,42 @@ impl Mode {
 
     /// Rejects `--enforce-label` with `--mode enforce`. The user would expect unlabelled namespaces to be exempt, but
     /// all would be enforced.
-    pub(crate) fn check_beside(self, label: Option<&EnforceLabel>) -> Result<(), Failure> {
+    pub(crate) fn reject_enforce_label_in_enforce_mode(self, label: Option<&EnforceLabel>) -> Result<(), CliError> {
         if label.is_some() && matches!(self, Self::Enforce) {
             let message = "--enforce-label needs --mode observe or --mode warn for the other namespaces; to enforce in all, leave it out";
-            return Err(Failure::Usage(message.to_owned()));
+            return Err(CliError::Usage(message.to_owned()));
         }
         Ok(())
     }
 }
 
-impl From<WriteTo> for policy::FixDestination {
-    fn from(write_to: WriteTo) -> Self {
+impl From<WriteToArg> for policy::FixDestination {
+    fn from(write_to: WriteToArg) -> Self {
         match write_to {
-            WriteTo::Workload => Self::Workload,
-            WriteTo::Pods => Self::Pods,
+            WriteToArg::Workload => Self::Workload,
+            WriteToArg::Pods => Self::Pods,
         }
     }
 }
 
-impl From<Mode> for policy::Mode {
-    fn from(mode: Mode) -> Self {
+impl From<ModeArg> for policy::Mode {
+    fn from(mode: ModeArg) -> Self {
         match mode {
-            Mode::Observe => Self::Observe,
-            Mode::Warn => Self::Warn,
-            Mode::Enforce => Self::Enforce,
+            ModeArg::Observe => Self::Observe,
+            ModeArg::Warn => Self::Warn,
+            ModeArg::Enforce => Self::Enforce,
         }
     }
 }
 
 impl PolicyArgs {
     /// Formats the options that choose the rules, for a suggested command. Each option starts with a space.
-    pub(crate) fn repeat(&self) -> String {
+    pub(crate) fn format_as_cli_options(&self) -> String {
         let mut options = Vec::from_iter(self.ruleset.map(|ruleset| format!(" --ruleset {ruleset}")));
         if self.profile != "baseline" {
             options.push(format!(" --profile {}", quote_for_shell(&self.profile)));
         }
-        if matches!(self.write_to, Some(WriteTo::Pods)) {
+        if matches!(self.write_to, Some(WriteToArg::Pods)) {
             options.push(" --write-to pods".to_owned());
         }
         options.extend(self.default_memory.map(|size| format!(" --default-memory {size}")));
@@ -139,8 +139,8 @@ impl PolicyArgs {
 
     /// Formats the options that choose the rules, plus `--profile baseline` and `--no-config` if given, which override
     /// plimsoll.toml.
-    pub(crate) fn repeat_given(&self, given: &Given) -> String {
-        let mut options = self.repeat();
+    pub(crate) fn format_as_cli_options_with_file_overrides(&self, given: &ExplicitArguments) -> String {
+        let mut options = self.format_as_cli_options();
         if self.profile == "baseline" && given.contains("profile") {
             options.push_str(" --profile baseline");
         }
@@ -153,27 +153,31 @@ impl PolicyArgs {
     /// Returns these flags with defaults from plimsoll.toml. A `--profile` or `--ruleset` flag disables the file's
     /// policies, and `--policy` disables the file's profile and ruleset, unless policies inherit under the file's
     /// ruleset.
-    pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
+    pub(crate) fn with_defaults_from_settings(&self, settings: &Settings) -> Result<Self, CliError> {
         let mut merged = self.clone();
         let inherits = should_policies_inherit_install_defaults(settings.file.ruleset);
-        if !settings.is_given(&["policy"]) && (inherits || !settings.is_given(&["profile", "ruleset"])) {
+        if !settings.is_any_argument_given(&["policy"])
+            && (inherits || !settings.is_any_argument_given(&["profile", "ruleset"]))
+        {
             merged.policy.clone_from(&settings.file.policy);
         }
-        if inherits || !settings.is_given(&["policy"]) {
-            if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_given(&["profile"])) {
+        if inherits || !settings.is_any_argument_given(&["policy"]) {
+            if let Some(profile) =
+                settings.file.profile.as_ref().filter(|_| !settings.is_any_argument_given(&["profile"]))
+            {
                 merged.profile.clone_from(profile);
             }
             merged.ruleset = self.ruleset.or(settings.file.ruleset);
         }
         merged.default_memory = self.default_memory.or(settings.file.default_memory);
-        merged.image_like = self.add_images(&settings.file.images);
-        merged.policy = merged.policy.iter().map(|file| settings.source_of(file)).collect();
-        refuse_links_out(&merged.policy)?;
+        merged.image_like = self.merge_image_aliases(&settings.file.images);
+        merged.policy = merged.policy.iter().map(|file| settings.redirect_to_base_checkout(file)).collect();
+        reject_symlinks_leaving_repository(&merged.policy)?;
         Ok(merged)
     }
 
     /// Describes the chosen policies for messages, such as `profile baseline`.
-    pub(crate) fn name(&self) -> String {
+    pub(crate) fn describe_policy_source(&self) -> String {
         let files: Vec<String> = self.policy.iter().map(|path| path.display().to_string()).collect();
         let mut name =
             if files.is_empty() { format!("profile {}", self.profile) } else { format!("policy {}", files.join(", ")) };
@@ -181,55 +185,60 @@ impl PolicyArgs {
             name = format!("{name}, ruleset {ruleset}");
         }
         match self.mode {
-            Mode::Enforce => name,
+            ModeArg::Enforce => name,
             mode => format!("{name}, mode {}", mode.name()),
         }
     }
 
     /// Loads and validates the chosen profile and policy files.
-    pub(crate) fn load(&self) -> Result<Policies, Failure> {
-        let defaults =
-            self.over(InstallationDefaults { profile: self.profile.clone(), ..InstallationDefaults::default() });
+    pub(crate) fn load_policies(&self) -> Result<Policies, CliError> {
+        let defaults = self.override_defaults(InstallationDefaults {
+            profile: self.profile.clone(),
+            ..InstallationDefaults::default()
+        });
         let policies = if self.policy.is_empty() {
             Policies::from_installation_defaults(&defaults)
         } else {
-            let files: Vec<(String, String)> =
-                self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;
+            let files: Vec<(String, String)> = self
+                .policy
+                .iter()
+                .map(|path| text_file::read_text_file(path, POLICY_FILE_DESCRIPTION))
+                .collect::<Result<_, _>>()?;
             Policies::parse_files_with_defaults(&defaults, &files)
         };
-        let policies = policies.map_err(|error| Failure::Usage(error.to_string()))?;
-        warn_of_unknown(policies.list_rulesets_named_by_policies());
+        let policies = policies.map_err(|error| CliError::Usage(error.to_string()))?;
+        warn_of_unknown_rulesets(policies.list_rulesets_named_by_policies());
         Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 
     /// Returns the `--image-like` aliases followed by `others`. The flags come first, since the first match wins.
-    fn add_images(&self, others: &[ImageAlias]) -> Vec<ImageAlias> {
+    fn merge_image_aliases(&self, others: &[ImageAlias]) -> Vec<ImageAlias> {
         self.image_like.iter().chain(others.iter().filter(|other| !self.image_like.contains(other))).cloned().collect()
     }
 
     /// Returns `defaults` with the flags' settings and image aliases applied. The profile is not changed.
-    pub(crate) fn over(&self, defaults: InstallationDefaults) -> InstallationDefaults {
+    pub(crate) fn override_defaults(&self, defaults: InstallationDefaults) -> InstallationDefaults {
         InstallationDefaults {
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),
-            images: self.add_images(&defaults.images),
+            images: self.merge_image_aliases(&defaults.images),
             exceptions_namespace: self.exceptions_in.clone().or(defaults.exceptions_namespace),
             default_memory: self.default_memory.or(defaults.default_memory),
             profile: defaults.profile,
         }
     }
 
-    pub(crate) fn mode(&self) -> Mode {
+    pub(crate) fn mode(&self) -> ModeArg {
         self.mode
     }
 
     /// Returns the `--policy` files; empty if only a profile is used.
-    pub(crate) fn files(&self) -> &[PathBuf] {
+    pub(crate) fn policy_files(&self) -> &[PathBuf] {
         &self.policy
     }
 
     /// Returns true if policies come from `--policy` files, and not from the cluster and a profile.
-    pub(crate) fn are_files(&self) -> bool {
+    pub(crate) fn has_policy_files(&self) -> bool {
         !self.policy.is_empty()
     }
 }

@@ -11,17 +11,18 @@ use std::time::Duration;
 use clap::Args;
 
 use super::diagnostics::{print_all_diagnostics, print_diagnostics};
-use super::links::refuse_links_out;
-use super::manifests::{ManifestArgs, print_notes};
-use super::merged_notes::merge_notes;
+use super::links::reject_symlinks_leaving_repository;
+use super::manifests::{ManifestArgs, print_manifest_diagnostics};
+use super::merged_notes::merge_duplicate_notes_of_renderings;
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cli::progress;
 use crate::manifests::{
     BaseCheckout, Boundary, Capabilities, ChangedFiles, ChartStore, ChartValues, DeployedIgnores, Downloads, Excludes,
-    Manifests, MessageLevel, Project, RenderOptions, Sources, complete_policies, find_deployed, find_sources,
-    folder_of, is_in_kustomization, list_sources, name_undeployed, read_both, read_project,
+    Manifests, MessageLevel, Project, RenderOptions, Sources, complete_policies, find_deployed,
+    find_manifests_overlays_and_charts, folder_of, is_in_kustomization, list_sources, name_undeployed, read_both,
+    read_project,
 };
 use crate::policy::Policies;
 use crate::rules::Ruleset;
@@ -67,11 +68,11 @@ pub(crate) struct ProjectArgs {
 }
 
 /// The paths that a run reads, with the options for rendering them.
-pub(crate) struct Input {
+pub(crate) struct ProjectInput {
     paths: Vec<PathBuf>,
     pub(crate) options: RenderOptions,
     /// The canonical paths of the files that configure the run, and must not be read as manifests.
-    own_files: BTreeSet<PathBuf>,
+    config_files: BTreeSet<PathBuf>,
     /// True to print a separate note for each skipped overlay or chart, instead of merging the notes.
     pub(crate) shows_all: bool,
 }
@@ -93,7 +94,7 @@ pub(crate) struct LoadedProject {
 
 impl ProjectArgs {
     /// Returns the arguments of `check .` with the given `--charts` and `--allow-download`.
-    pub(crate) fn of_working_directory(chart_folders: Vec<PathBuf>, allow_download: bool) -> Self {
+    pub(crate) fn for_working_directory(chart_folders: Vec<PathBuf>, allow_download: bool) -> Self {
         let manifests = ManifestArgs::new(vec![PathBuf::from(".")], None);
         Self {
             manifests,
@@ -104,43 +105,47 @@ impl ProjectArgs {
         }
     }
 
-    pub(crate) fn names_paths(&self) -> bool {
+    pub(crate) fn has_path_arguments(&self) -> bool {
         !self.manifests.paths().is_empty()
     }
 
-    pub(crate) fn load_settings(&self) -> Result<Settings, Failure> {
-        self.settings.load(self.manifests.paths())
+    pub(crate) fn load_settings(&self) -> Result<Settings, CliError> {
+        self.settings.load_nearest_settings_file(self.manifests.paths())
     }
 
     /// Reads the plimsoll.toml nearest to the working directory, regardless of the paths on the command line.
-    pub(crate) fn load_settings_here(&self) -> Result<Settings, Failure> {
-        self.settings.load(&[])
+    pub(crate) fn load_settings_of_working_directory(&self) -> Result<Settings, CliError> {
+        self.settings.load_nearest_settings_file(&[])
     }
 
     /// Returns true if the working directory is read, because no path is given and nothing is piped in.
-    pub(crate) fn falls_back_to_here(&self, settings: &Settings) -> bool {
-        !self.names_paths() && settings.file.paths.is_empty() && io::stdin().is_terminal()
+    pub(crate) fn defaults_to_working_directory(&self, settings: &Settings) -> bool {
+        !self.has_path_arguments() && settings.file.paths.is_empty() && io::stdin().is_terminal()
     }
 
     /// Returns the input for the paths on the command line, or else for the `paths` in plimsoll.toml.
-    pub(crate) fn resolve(&self, settings: &Settings) -> Result<Input, Failure> {
-        let paths = if self.falls_back_to_here(settings) {
+    pub(crate) fn resolve_input(&self, settings: &Settings) -> Result<ProjectInput, CliError> {
+        let paths = if self.defaults_to_working_directory(settings) {
             vec![PathBuf::from(".")]
-        } else if self.names_paths() || settings.file.paths.is_empty() {
+        } else if self.has_path_arguments() || settings.file.paths.is_empty() {
             self.manifests.paths_or_stdin()?
         } else {
             settings.file.paths.clone()
         };
-        self.with_paths(paths, settings)
+        self.build_input_for_paths(paths, settings)
     }
 
     /// Returns the input for `--changed`: the whole project, with the command line's paths marked as changed.
-    pub(crate) fn resolve_changed(&self, settings: &Settings, policy_files: &[PathBuf]) -> Result<Input, Failure> {
+    pub(crate) fn resolve_input_for_changed_files(
+        &self,
+        settings: &Settings,
+        policy_files: &[PathBuf],
+    ) -> Result<ProjectInput, CliError> {
         let mut paths = settings.file.paths.clone();
         if paths.is_empty() {
             paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), folder_of));
         }
-        let mut input = self.with_paths(paths, settings)?;
+        let mut input = self.build_input_for_paths(paths, settings)?;
         let mut changed = canonicalize_all(self.manifests.paths());
         // A changed symbolic link counts as a change in its own folder, so that the chart that contains it is checked.
         for link in self.manifests.paths().iter().filter(|path| path.is_symlink()) {
@@ -156,42 +161,47 @@ impl ProjectArgs {
     }
 
     /// Reads and renders the project that `settings` describes, without printing its notes.
-    pub(crate) fn read_quietly(&self, settings: &Settings) -> Result<Project, Failure> {
+    pub(crate) fn read_project_without_printing(&self, settings: &Settings) -> Result<Project, CliError> {
         let paths = if settings.file.paths.is_empty() { self.manifests.paths() } else { &settings.file.paths[..] };
-        let mut input = self.with_paths(paths.to_vec(), settings)?;
+        let mut input = self.build_input_for_paths(paths.to_vec(), settings)?;
         input.set_ruleset(settings.file.ruleset);
-        Ok(read_project(input.find_sources(&settings.excludes), &input.options))
+        Ok(read_project(input.find_manifests_overlays_and_charts(&settings.excludes), &input.options))
     }
 
-    fn validate_helm_value_flags(&self) -> Result<(), Failure> {
-        refuse_links_out(&self.values)?;
+    fn validate_helm_value_flags(&self) -> Result<(), CliError> {
+        reject_symlinks_leaving_repository(&self.values)?;
         for file in &self.values {
             if !file.is_file() {
-                let reason = text_file::why(&io::ErrorKind::NotFound.into(), file.is_dir(), "a file with Helm values");
-                return Err(Failure::Usage(format!("{}: {reason}", file.display())));
+                let reason = text_file::describe_read_error(
+                    &io::ErrorKind::NotFound.into(),
+                    file.is_dir(),
+                    "a file with Helm values",
+                );
+                return Err(CliError::Usage(format!("{}: {reason}", file.display())));
             }
         }
         if self.set.iter().any(|assignment| !assignment.contains('=')) {
-            return Err(Failure::Usage("--set takes KEY=VALUE, such as `--set architecture=standalone`".to_owned()));
+            return Err(CliError::Usage("--set takes KEY=VALUE, such as `--set architecture=standalone`".to_owned()));
         }
         Ok(())
     }
 
-    fn with_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<Input, Failure> {
+    fn build_input_for_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<ProjectInput, CliError> {
         self.validate_helm_value_flags()?;
         let namespace = self.manifests.namespace().map(str::to_owned);
-        let wants_rendering = settings.is_given(&["values", "set", "release_name", "charts", "allow_download"]);
+        let wants_rendering =
+            settings.is_any_argument_given(&["values", "set", "release_name", "charts", "allow_download"]);
         let is_off = self.no_render || (settings.file.no_render && !wants_rendering);
         let folders = if self.charts.is_empty() && !is_off { &settings.file.chart_folders } else { &self.charts };
-        refuse_links_out(folders)?;
-        let store =
-            ChartStore::open(folders, find_cache()).map_err(|reason| Failure::Usage(format!("--charts: {reason}")))?;
+        reject_symlinks_leaving_repository(folders)?;
+        let store = ChartStore::open(folders, find_chart_cache_folder())
+            .map_err(|reason| CliError::Usage(format!("--charts: {reason}")))?;
         // A `--charts` folder counts as vendored unless the user named a path inside it, which must then be judged.
         let (named, mut vendored) = (canonicalize_all(&paths), Vec::from_iter(canonicalize_all(folders)));
         vendored.retain(|folder| !named.iter().any(|path| path.starts_with(folder)));
         let mut charts = settings.file.charts.clone();
         if !is_off {
-            charts.extend(find_stored_charts(settings, &store));
+            charts.extend(find_folders_of_named_charts(settings, &store));
         }
         if self.kube_version.is_some() {
             for (_, values) in &mut charts {
@@ -229,15 +239,15 @@ impl ProjectArgs {
             renders_all: false,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
-        Ok(Input { paths, options, config_files: own_files, shows_all: false })
+        Ok(ProjectInput { paths, options, config_files: own_files, shows_all: false })
     }
 }
 
 /// Finds the folder of each `[[chart]]` entry that selects its chart by name. A missing chart only gets a note, so that
 /// a run without `--charts` still judges everything else.
-fn find_stored_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, ChartValues)> {
+fn find_folders_of_named_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, ChartValues)> {
     let mut charts = Vec::new();
-    for (name, values) in &settings.file.stored_charts {
+    for (name, values) in &settings.file.charts_by_name {
         if let Some(folder) = store.find_folder(name) {
             charts.push((folder, values.clone()));
         } else {
@@ -249,7 +259,7 @@ fn find_stored_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, 
     charts
 }
 
-impl Input {
+impl ProjectInput {
     /// Reads and renders the project, and adds its ignored rules, Namespaces and purposes to the policies. Unreadable
     /// input and invalid annotations are reported on standard error.
     pub(crate) fn load(
@@ -257,33 +267,38 @@ impl Input {
         settings: &Settings,
         policies: Policies,
         access: FileAccess,
-    ) -> Result<LoadedProject, Failure> {
-        progress::stage("Reading manifests");
+    ) -> Result<LoadedProject, CliError> {
+        progress::start_stage("Reading manifests");
         let (project, editable) = match access {
-            FileAccess::Read => (self.read(settings)?, BTreeSet::new()),
-            FileAccess::Edit => self.read_to_edit(settings)?,
+            FileAccess::Read => (self.read_and_render(settings)?, BTreeSet::new()),
+            FileAccess::Edit => self.read_project_and_editable_files(settings)?,
         };
-        Ok(LoadedProject { editable, ..self.complete(project, settings, policies) })
+        Ok(LoadedProject { editable, ..self.add_project_settings_to_policies(project, settings, policies) })
     }
 
     /// Loads the project as [`Self::load`] does, together with its earlier state for `--before`. Notes are printed only
     /// for the present state.
-    pub(crate) fn load_beside(
+    pub(crate) fn load_with_earlier_state(
         &self,
         settings: &Settings,
         policies: Policies,
         earlier: &Self,
         earlier_sources: Sources,
-    ) -> Result<(LoadedProject, Project), Failure> {
-        let mut sources = self.find_sources(&settings.excludes);
-        self.check_values(&sources)?;
+    ) -> Result<(LoadedProject, Project), CliError> {
+        let mut sources = self.find_manifests_overlays_and_charts(&settings.excludes);
+        self.reject_helm_values_without_chart(&sources)?;
         let undeployed = std::mem::take(&mut sources.undeployed);
         let [project, old] = read_both([sources, earlier_sources], &self.options, earlier.options.clone());
-        self.print_gaps(&project, undeployed);
-        Ok((self.complete(project, settings, policies), old))
+        self.print_skipped_and_unreadable_input(&project, undeployed);
+        Ok((self.add_project_settings_to_policies(project, settings, policies), old))
     }
 
-    fn complete(&self, project: Project, settings: &Settings, policies: Policies) -> LoadedProject {
+    fn add_project_settings_to_policies(
+        &self,
+        project: Project,
+        settings: &Settings,
+        policies: Policies,
+    ) -> LoadedProject {
         let boundary = &self.options.boundary;
         let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), boundary);
         print_diagnostics(&mistakes);
@@ -299,13 +314,13 @@ impl Input {
     }
 
     /// Excludes a file that configures the run, such as the baseline, from the manifests.
-    pub(crate) fn leave_out(&mut self, file: Option<&PathBuf>) {
-        self.own_files.extend(canonicalize_all(file));
+    pub(crate) fn exclude_file_from_manifests(&mut self, file: Option<&PathBuf>) {
+        self.config_files.extend(canonicalize_all(file));
     }
 
     /// Reads and renders the project, and prints to standard error what could not be read or rendered.
-    fn read(&self, settings: &Settings) -> Result<Project, Failure> {
-        self.read_sources(self.find_sources(&settings.excludes))
+    fn read_and_render(&self, settings: &Settings) -> Result<Project, CliError> {
+        self.read_and_render_sources(self.find_manifests_overlays_and_charts(&settings.excludes))
     }
 
     pub(crate) fn paths(&self) -> &[PathBuf] {
@@ -314,8 +329,9 @@ impl Input {
 
     /// Reads the project as [`Self::read_and_render`] does, and also returns the canonical paths of the editable files.
     /// Patches and templates are never treated as manifests, even if rendering is off.
-    fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
-        let mut sources = find_deployed(find_sources, &self.paths, &settings.excludes, &self.options);
+    fn read_project_and_editable_files(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), CliError> {
+        let mut sources =
+            find_deployed(find_manifests_overlays_and_charts, &self.paths, &settings.excludes, &self.options);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
@@ -324,16 +340,16 @@ impl Input {
             sources.charts.clear();
         }
         if !self.options.follows_deployments() {
-            print_diagnostics(name_test_data(&std::mem::take(&mut sources.undeployed)).as_slice());
+            print_diagnostics(format_skipped_test_data_note(&std::mem::take(&mut sources.undeployed)).as_slice());
         }
-        let mut project = self.read_sources(sources)?;
-        let editable = self.find_editable(&mut project, settings);
+        let mut project = self.read_and_render_sources(sources)?;
+        let editable = self.find_editable_files(&mut project, settings);
         Ok((project, editable))
     }
 
     /// Returns the canonical paths of the files that `fix` may edit. Also records in `project` which overlays outside
     /// this run read those files.
-    pub(crate) fn find_editable(&self, project: &mut Project, settings: &Settings) -> BTreeSet<PathBuf> {
+    pub(crate) fn find_editable_files(&self, project: &mut Project, settings: &Settings) -> BTreeSet<PathBuf> {
         if project.renderings.is_empty() && !self.paths.iter().any(|path| path.is_file() && is_in_kustomization(path)) {
             return BTreeSet::new();
         }
@@ -348,11 +364,14 @@ impl Input {
 
     /// Reads the project as [`Self::read_and_render`] does, but prints nothing. Also returns all objects of the plain
     /// manifests.
-    pub(crate) fn read_to_apply(&self, settings: &Settings) -> Result<(Project, Manifests), Failure> {
-        let find = if self.options.is_off { list_sources } else { find_sources };
+    pub(crate) fn read_project_and_plain_manifests(
+        &self,
+        settings: &Settings,
+    ) -> Result<(Project, Manifests), CliError> {
+        let find = if self.options.is_off { list_sources } else { find_manifests_overlays_and_charts };
         let mut sources = find(&self.paths, &settings.excludes, &self.options.boundary);
-        self.check_values(&sources)?;
-        sources.leave_out(&self.own_files);
+        self.reject_helm_values_without_chart(&sources)?;
+        sources.leave_out(&self.config_files);
         let mut plain = Manifests::read(&sources.files);
         plain.diagnostics.append(&mut sources.errors);
         // Standard input can be read only once.
@@ -361,54 +380,54 @@ impl Input {
     }
 
     /// Returns this input with its paths mapped into `checkout`. Paths that the checkout lacks are dropped.
-    pub(crate) fn in_checkout(&self, checkout: &BaseCheckout) -> Self {
+    pub(crate) fn with_paths_mapped_into_checkout(&self, checkout: &BaseCheckout) -> Self {
         let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find(path)).collect();
-        let own_files = self.own_files.iter().map(|file| checkout.redirect(file)).collect();
-        Self { options: self.options.in_checkout(checkout, &paths), paths, own_files, shows_all: false }
+        let own_files = self.config_files.iter().map(|file| checkout.redirect(file)).collect();
+        Self { options: self.options.in_checkout(checkout, &paths), paths, config_files: own_files, shows_all: false }
     }
 
     /// Returns an input that reads `path` with the same options.
-    pub(crate) fn of_other_path(&self, path: &Path) -> Self {
+    pub(crate) fn with_other_path(&self, path: &Path) -> Self {
         let paths = vec![path.to_owned()];
         let options = RenderOptions { boundary: Boundary::around(&paths), ..self.options.clone() };
-        Self { paths, options, own_files: self.own_files.clone(), shows_all: false }
+        Self { paths, options, config_files: self.config_files.clone(), shows_all: false }
     }
 
-    pub(crate) fn find_sources(&self, excludes: &Excludes) -> Sources {
-        let find = if self.options.is_off { list_sources } else { find_sources };
+    pub(crate) fn find_manifests_overlays_and_charts(&self, excludes: &Excludes) -> Sources {
+        let find = if self.options.is_off { list_sources } else { find_manifests_overlays_and_charts };
         let mut sources = find_deployed(find, &self.paths, excludes, &self.options);
-        sources.leave_out(&self.own_files);
+        sources.leave_out(&self.config_files);
         sources
     }
 
-    fn check_values(&self, sources: &Sources) -> Result<(), Failure> {
+    fn reject_helm_values_without_chart(&self, sources: &Sources) -> Result<(), CliError> {
         let typed = &self.options.typed;
         if sources.charts.is_empty() && !sources.absent && !(typed.files.is_empty() && typed.set.is_empty()) {
-            return Err(Failure::Usage(
+            return Err(CliError::Usage(
                 "--values and --set are for Helm charts, but no Chart.yaml was found".to_owned(),
             ));
         }
         Ok(())
     }
 
-    fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
-        self.check_values(&sources)?;
-        sources.leave_out(&self.own_files);
+    fn read_and_render_sources(&self, mut sources: Sources) -> Result<Project, CliError> {
+        self.reject_helm_values_without_chart(&sources)?;
+        sources.leave_out(&self.config_files);
         let undeployed = std::mem::take(&mut sources.undeployed);
         let project = read_project(sources, &self.options);
-        self.print_gaps(&project, undeployed);
+        self.print_skipped_and_unreadable_input(&project, undeployed);
         Ok(project)
     }
 
     /// Prints to standard error which input is skipped, and which could not be read or rendered.
-    fn print_gaps(&self, project: &Project, mut undeployed: Vec<PathBuf>) {
+    fn print_skipped_and_unreadable_input(&self, project: &Project, mut undeployed: Vec<PathBuf>) {
         undeployed.retain(|folder| self.options.is_changed(folder));
         print_diagnostics(name_undeployed(&undeployed, project).as_slice());
-        print_notes(&project.plain);
+        print_manifest_diagnostics(&project.plain);
         if self.shows_all {
-            project.renderings.iter().for_each(print_notes);
+            project.renderings.iter().for_each(print_manifest_diagnostics);
         } else {
-            print_all_diagnostics(&merge_notes(&project.renderings));
+            print_all_diagnostics(&merge_duplicate_notes_of_renderings(&project.renderings));
         }
         print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.describe(project.sets()));
@@ -425,14 +444,14 @@ impl Input {
             || !project.plain.diagnostics.is_empty()
             || !project.plain.notes.is_empty();
         if project.objects() == 0 && !is_explained && self.options.changed.is_none() {
-            progress::finish();
+            progress::remove_bar();
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
     }
 }
 
 /// Returns one note that the test data in `folders` is not fixed; `None` if `folders` is empty.
-fn name_test_data(folders: &[PathBuf]) -> Option<Diagnostic> {
+fn format_skipped_test_data_note(folders: &[PathBuf]) -> Option<Diagnostic> {
     let (first, others) = folders.split_first()?;
     let more = if others.is_empty() { String::new() } else { format!(" (and in {} more)", others.len()) };
     let note =
@@ -442,7 +461,7 @@ fn name_test_data(folders: &[PathBuf]) -> Option<Diagnostic> {
 
 /// Returns the cache folder for downloaded charts. A relative `XDG_CACHE_HOME` or `HOME` is ignored, because it would
 /// lead into the checked repository.
-fn find_cache() -> Option<PathBuf> {
+fn find_chart_cache_folder() -> Option<PathBuf> {
     let read = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     Some(read("XDG_CACHE_HOME").or_else(|| Some(read("HOME")?.join(".cache")))?.join("plimsoll/charts"))
 }

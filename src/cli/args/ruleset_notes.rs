@@ -7,14 +7,14 @@ use super::diagnostics::print_note;
 use crate::rules::Ruleset;
 
 /// Prints one warning for each ruleset that this version of Plimsoll does not know.
-pub(crate) fn warn_of_unknown(rulesets: impl IntoIterator<Item = Ruleset>) {
+pub(crate) fn warn_of_unknown_rulesets(rulesets: impl IntoIterator<Item = Ruleset>) {
     for warning in BTreeSet::from_iter(rulesets).into_iter().filter_map(Ruleset::format_warning_if_unknown) {
         print_note(warning);
     }
 }
 
 /// Prints a note if a newer ruleset exists, but only at a terminal, so that scripts and pipes don't get it.
-pub(crate) fn note_newer_ruleset(used_ruleset: Option<Ruleset>) {
+pub(crate) fn print_note_if_newer_ruleset_exists(used_ruleset: Option<Ruleset>) {
     let newest = Ruleset::CURRENT;
     if used_ruleset >= Some(newest) || !io::stdout().is_terminal() || !io::stderr().is_terminal() {
         return;

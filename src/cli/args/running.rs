@@ -7,15 +7,15 @@ use clap::Args;
 use serde_json::Value;
 
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
-use crate::audit::{LiveQueries, Queried};
-use crate::cli::failure::Failure;
+use crate::audit::{LiveQueryResults, LiveQuerySettings};
+use crate::cli::failure::CliError;
 use crate::kubernetes::quote_for_shell;
 use crate::live::{
     Access, Asker, Credentials, Login, Password, Refusal, Route, ServerAddress, ServerToAsk, Survey, Surveyed,
     TlsAccess, WorkloadQuery, is_host_and_port,
 };
 use crate::manifests::{ManifestWorkload, read_file};
-use crate::report::{Commands, OwnPassword};
+use crate::report::{LocalPasswordSource, SuggestedCommandBuilder};
 use crate::workload::{Answers, Workload};
 
 /// The variable that redis-cli reads its password from.
@@ -72,42 +72,43 @@ pub(crate) struct AccessArgs {
 
 impl RunningArgs {
     /// Returns true if only `--live-address` servers without a workload are queried, so that no cluster has to be read.
-    pub(crate) fn are_standalone(&self) -> bool {
+    pub(crate) fn queries_only_addresses_without_workload(&self) -> bool {
         let mut addresses = self.live_address.iter();
         !self.live && !self.live_address.is_empty() && addresses.all(|address| !address.contains('='))
     }
 
     /// Returns true if servers are queried through port-forwards.
-    pub(crate) fn forwards(&self) -> bool {
+    pub(crate) fn uses_port_forwards(&self) -> bool {
         self.live
     }
 
     /// Parses the `--live-address` values. An invalid value is not quoted in the error, because it may contain a
     /// password.
-    pub(crate) fn addresses(&self) -> Result<Vec<ServerAddress>, Failure> {
+    pub(crate) fn parse_server_addresses(&self) -> Result<Vec<ServerAddress>, CliError> {
         let addresses = self.live_address.iter().map(|text| ServerAddress::parse(text));
         let addresses: Option<Vec<ServerAddress>> = addresses.collect();
         addresses.ok_or_else(|| {
             let hint = "write HOST:PORT, or NAMESPACE/NAME=HOST:PORT for the server of a workload";
-            Failure::Usage(format!("--live-address: {hint}; a password goes into a file (--live-password-file)"))
+            CliError::Usage(format!("--live-address: {hint}; a password goes into a file (--live-password-file)"))
         })
     }
 
     /// Queries the running servers, and adds their answers to `workloads`. Each address without a workload is returned
     /// as a workload of its own.
-    pub(crate) fn ask(
+    pub(crate) fn query_running_servers(
         &self,
         cluster: Option<&ClusterArgs>,
         workloads: &mut [ManifestWorkload],
-    ) -> Result<Queried, Failure> {
-        if !self.is_wanted() {
-            return Ok(Queried::default());
+    ) -> Result<LiveQueryResults, CliError> {
+        if !self.should_query_servers() {
+            return Ok(LiveQueryResults::default());
         }
-        let ((access, mut credentials), addresses) = (self.access.read()?, self.addresses()?);
+        let ((access, mut credentials), addresses) =
+            (self.access.load_tls_and_credentials()?, self.parse_server_addresses()?);
         credentials.reads_secrets = self.live_secrets;
-        let mut queries: Vec<WorkloadQuery> = workloads.iter().map(prepare_query).collect();
+        let mut queries: Vec<WorkloadQuery> = workloads.iter().map(build_live_query).collect();
         for address in &addresses {
-            address.assign(&mut queries).map_err(|error| Failure::Usage(format!("--live-address: {error}")))?;
+            address.assign(&mut queries).map_err(|error| CliError::Usage(format!("--live-address: {error}")))?;
         }
         let mut alone = Vec::new();
         for address in addresses.iter().filter(|address| address.workload.is_none()) {
@@ -117,22 +118,23 @@ impl RunningArgs {
         let dump = workloads.first().filter(|_| cluster.is_none()).map(ManifestWorkload::set);
         let saved: Vec<&Value> = dump.into_iter().flat_map(|dump| dump.of_kind("Pod")).collect();
         let Surveyed { observations, verdicts } = block_on(async {
-            let cluster = match cluster.filter(|_| !self.are_standalone()) {
+            let cluster = match cluster.filter(|_| !self.queries_only_addresses_without_workload()) {
                 Some(cluster) => Some(cluster.connect().await?.reader),
                 None => None,
             };
-            let survey = Survey { asker: Asker { settings: access, cluster }, credentials, forwards: self.live };
-            survey.run(&queries, &saved).await.map_err(|error| Failure::Run(format!("can't list Pods: {error}")))
+            let survey =
+                Survey { asker: Asker { settings: access, cluster }, credentials, uses_port_forwards: self.live };
+            survey.run(&queries, &saved).await.map_err(|error| CliError::Run(format!("can't list Pods: {error}")))
         })?;
         let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
         for (workload, observation) in models.chain(&mut alone).zip(observations) {
             observation.add_to(workload);
         }
-        Ok(Queried { servers_without_workload: alone, verdicts })
+        Ok(LiveQueryResults { servers_without_workload: alone, verdicts })
     }
 
     /// Returns the options with which suggested commands log in to the servers as this audit did.
-    pub(crate) fn repeat(&self) -> Commands {
+    pub(crate) fn login_options_for_suggested_commands(&self) -> SuggestedCommandBuilder {
         let access = &self.access;
         let mut tls = Vec::new();
         for (option, path) in
@@ -142,30 +144,40 @@ impl RunningArgs {
         }
         let password = match &access.live_password_file {
             // Suggested commands don't reuse the audit's own ACL user, which may not change anything.
-            _ if access.live_user.is_some() || access.live_credentials.is_some() => OwnPassword::Unknown,
-            Some(path) if path.is_file() => OwnPassword::File(path.to_string_lossy().into_owned()),
-            Some(_) => OwnPassword::Unknown,
-            None => OwnPassword::Variable,
+            _ if access.live_user.is_some() || access.live_credentials.is_some() => LocalPasswordSource::Unknown,
+            Some(path) if path.is_file() => LocalPasswordSource::File(path.to_string_lossy().into_owned()),
+            Some(_) => LocalPasswordSource::Unknown,
+            None => LocalPasswordSource::Variable,
         };
         let secrets = if self.live_secrets { " --live-secrets" } else { "" };
-        let (login, addresses) = (format!("{secrets}{}", access.repeat()), self.live_address.clone());
-        Commands { login_options: login, addresses, tls: tls.concat(), password, ..Commands::default() }
+        let (login, addresses) = (format!("{secrets}{}", access.format_as_cli_options()), self.live_address.clone());
+        SuggestedCommandBuilder {
+            login_options: login,
+            live_addresses: addresses,
+            tls_options: tls.concat(),
+            password,
+            ..SuggestedCommandBuilder::default()
+        }
     }
 
     /// Returns the query settings for `--watch`; `None` if no server is queried.
-    pub(crate) fn for_watch(&self) -> Result<Option<LiveQueries>, Failure> {
-        if !self.is_wanted() {
+    pub(crate) fn query_settings_for_watch(&self) -> Result<Option<LiveQuerySettings>, CliError> {
+        if !self.should_query_servers() {
             return Ok(None);
         }
-        let addresses = self.addresses()?;
+        let addresses = self.parse_server_addresses()?;
         if addresses.iter().any(|address| address.workload.is_none()) {
             let hint = "--watch reports on workloads, so write NAMESPACE/NAME=HOST:PORT";
-            return Err(Failure::Usage(format!("--live-address: {hint}")));
+            return Err(CliError::Usage(format!("--live-address: {hint}")));
         }
-        let (files, (access, credentials)) = (self.access.clone(), self.access.read()?);
-        let reload = move || files.can_be_read_again().then(|| files.read().map_err(|error| error.to_string()));
+        let (files, (access, credentials)) = (self.access.clone(), self.access.load_tls_and_credentials()?);
+        let reload = move || {
+            files
+                .can_reread_credential_files()
+                .then(|| files.load_tls_and_credentials().map_err(|error| error.to_string()))
+        };
         let (forwards, interval) = (self.live, self.live_interval);
-        Ok(Some(LiveQueries {
+        Ok(Some(LiveQuerySettings {
             uses_port_forward: forwards,
             addresses,
             interval,
@@ -175,12 +187,12 @@ impl RunningArgs {
         }))
     }
 
-    pub(crate) fn is_wanted(&self) -> bool {
+    pub(crate) fn should_query_servers(&self) -> bool {
         self.live || !self.live_address.is_empty()
     }
 }
 
-fn prepare_query(workload: &ManifestWorkload) -> WorkloadQuery {
+fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
     WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
         .in_resource(workload.name(), workload.is_first())
 }
@@ -192,7 +204,7 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 
 impl AccessArgs {
     /// Formats the login options for a suggested command. Each option starts with a space.
-    pub(crate) fn repeat(&self) -> String {
+    pub(crate) fn format_as_cli_options(&self) -> String {
         let mut options = Vec::new();
         options.extend(self.live_user.iter().map(|user| format!(" --live-user {}", quote_for_shell(user))));
         for (name, path) in [
@@ -210,13 +222,13 @@ impl AccessArgs {
 
     /// Queries the server at `address` for its `INFO` and the values of `directives`. Directives that the server
     /// refuses are omitted.
-    pub(crate) fn ask_one(&self, address: &str, directives: &[&str]) -> Result<Answers, Failure> {
+    pub(crate) fn query_single_server(&self, address: &str, directives: &[&str]) -> Result<Answers, CliError> {
         // An invalid address is not quoted in the error, because it may contain a password.
         if !is_host_and_port(address) {
             let hint = "write HOST:PORT; a password goes into a file (--live-password-file)";
-            return Err(Failure::Usage(format!("--live-address: {hint}")));
+            return Err(CliError::Usage(format!("--live-address: {hint}")));
         }
-        let (access, credentials) = self.read()?;
+        let (access, credentials) = self.load_tls_and_credentials()?;
         let directives: Vec<String> = directives.iter().map(|name| (*name).to_owned()).collect();
         let route = Route::Address(address.to_owned());
         let target =
@@ -225,26 +237,26 @@ impl AccessArgs {
         let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
         match refusals.first() {
             Some(Refusal::ConnectionRefused(reason) | Refusal::Unreachable(reason)) => {
-                Err(Failure::Run(format!("can't reach {address}: {reason}")))
+                Err(CliError::Run(format!("can't reach {address}: {reason}")))
             }
             Some(refusal) if answers == Answers::default() || answers.is_out_of_connections() => {
-                Err(Failure::Run(format!("measuring the server requires {}", refusal.requirement(address))))
+                Err(CliError::Run(format!("measuring the server requires {}", refusal.requirement(address))))
             }
             _ => Ok(answers),
         }
     }
 
-    pub(crate) fn read(&self) -> Result<(Access, Credentials), Failure> {
-        Ok((Access { tls: self.tls()?, timeout: self.live_timeout.0 }, self.credentials()?))
+    pub(crate) fn load_tls_and_credentials(&self) -> Result<(Access, Credentials), CliError> {
+        Ok((Access { tls: self.load_tls_settings()?, timeout: self.live_timeout.0 }, self.load_credentials()?))
     }
 
     /// Returns false if any credential file is a pipe, which would be empty on a second read.
-    fn can_be_read_again(&self) -> bool {
+    fn can_reread_credential_files(&self) -> bool {
         let files = [&self.live_password_file, &self.live_credentials, &self.live_ca, &self.live_cert, &self.live_key];
         files.into_iter().flatten().all(|path| path.is_file() || !path.exists())
     }
 
-    fn credentials(&self) -> Result<Credentials, Failure> {
+    fn load_credentials(&self) -> Result<Credentials, CliError> {
         let password = match &self.live_password_file {
             Some(path) => Some(read_password(path)?),
             // With `--live-credentials`, a leftover `REDISCLI_AUTH` must not be sent to the servers that the file
@@ -255,28 +267,28 @@ impl AccessArgs {
         let default = Login { user: self.live_user.clone(), password };
         let Some(path) = &self.live_credentials else { return Ok(Credentials::shared(default)) };
         let folder = path.parent().unwrap_or(Path::new(""));
-        Credentials::parse(&read(path)?, default, &|file: &Path| read_file(&folder.join(file)))
-            .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
+        Credentials::parse(&read_file_bytes(path)?, default, &|file: &Path| read_file(&folder.join(file)))
+            .map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
     }
 
-    fn tls(&self) -> Result<Option<TlsAccess>, Failure> {
+    fn load_tls_settings(&self) -> Result<Option<TlsAccess>, CliError> {
         let Some(authority) = &self.live_ca else { return Ok(None) };
-        let authority = read(authority)?;
+        let authority = read_file_bytes(authority)?;
         let client = match (&self.live_cert, &self.live_key) {
-            (Some(certificate), Some(key)) => Some((read(certificate)?, read(key)?)),
+            (Some(certificate), Some(key)) => Some((read_file_bytes(certificate)?, read_file_bytes(key)?)),
             _ => None,
         };
         let client = client.as_ref().map(|(certificate, key)| (certificate.as_slice(), key.as_slice()));
-        TlsAccess::new(&authority, client).map(Some).map_err(|error| Failure::Usage(error.to_string()))
+        TlsAccess::new(&authority, client).map(Some).map_err(|error| CliError::Usage(error.to_string()))
     }
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    read_file(path).map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
+fn read_file_bytes(path: &Path) -> Result<Vec<u8>, CliError> {
+    read_file(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
 }
 
-fn read_password(path: &Path) -> Result<Password, Failure> {
-    let text = String::from_utf8(read(path)?);
-    let text = text.map_err(|_| Failure::Usage(format!("{}: the password is not UTF-8", path.display())))?;
+fn read_password(path: &Path) -> Result<Password, CliError> {
+    let text = String::from_utf8(read_file_bytes(path)?);
+    let text = text.map_err(|_| CliError::Usage(format!("{}: the password is not UTF-8", path.display())))?;
     Ok(Password::of_file(&text))
 }

@@ -8,21 +8,21 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use super::diagnostics::print_note;
-use super::links::refuse_links_out;
-use super::settings_file::{Reach, SettingsFile};
+use super::links::reject_symlinks_leaving_repository;
+use super::settings_file::{SettingsFile, SettingsPathResolver};
 use super::text_file;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::manifests::{BaseCheckout, Boundary, Excludes, folder_of, normalize};
 use crate::policy::{Policies, PurposeDeclaration};
 use crate::report::RunSettings;
 
-pub(crate) const FILE: &str = "plimsoll.toml";
+pub(crate) const SETTINGS_FILE_NAME: &str = "plimsoll.toml";
 
 /// The flags that choose the settings. Flatten it first: clap takes each argument out of the matches as it reads it.
 #[derive(Debug, Default, Args)]
 pub(crate) struct SettingsArgs {
     #[command(flatten)]
-    given: Given,
+    given: ExplicitArguments,
     /// Skip files and folders that match this pattern, written as in .gitignore; may be repeated.
     #[arg(long, value_name = "PATTERN")]
     exclude: Vec<String>,
@@ -49,22 +49,23 @@ pub(crate) struct Settings {
     pub(crate) excludes: Excludes,
     /// The checkout that `--settings-from` names.
     base: Option<BaseCheckout>,
-    pub(crate) given: Given,
+    pub(crate) given: ExplicitArguments,
 }
 
 impl SettingsArgs {
     /// Reads the plimsoll.toml that is nearest to the first of `paths`, or else to the working directory.
-    pub(crate) fn load(&self, paths: &[PathBuf]) -> Result<Settings, Failure> {
-        refuse_links_out(paths)?;
+    pub(crate) fn load_nearest_settings_file(&self, paths: &[PathBuf]) -> Result<Settings, CliError> {
+        reject_symlinks_leaving_repository(paths)?;
         let mut settings = Settings { given: self.given.clone(), ..Settings::default() };
         let typed = settings.excludes.set_typed(&self.exclude);
-        typed.map_err(|error| Failure::Usage(format!("--exclude: {error}")))?;
+        typed.map_err(|error| CliError::Usage(format!("--exclude: {error}")))?;
         let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { folder_of(path) });
         if let Some(folder) = &self.settings_from {
-            refuse_links_out([folder])?;
+            reject_symlinks_leaving_repository([folder])?;
             let base = BaseCheckout::new(folder, named.as_deref().unwrap_or(Path::new("."))).map_err(|error| {
-                let reason = text_file::why(&error, false, "a folder with a checkout of the repository");
-                Failure::Usage(format!("--settings-from: {}: {reason}", folder.display()))
+                let reason =
+                    text_file::describe_read_error(&error, false, "a folder with a checkout of the repository");
+                CliError::Usage(format!("--settings-from: {}: {reason}", folder.display()))
             })?;
             settings.excludes.set_base(&base);
             settings.base = Some(base);
@@ -72,20 +73,25 @@ impl SettingsArgs {
         if self.no_config {
             return Ok(settings);
         }
-        let found = self.config.clone().or_else(|| settings.find_file(&named?));
-        let Some(path) = found.or_else(|| settings.find_file(Path::new("."))) else {
+        let found = self.config.clone().or_else(|| settings.find_nearest_settings_file(&named?));
+        let Some(path) = found.or_else(|| settings.find_nearest_settings_file(Path::new("."))) else {
             if settings.base.is_some() {
-                print_note(format!("the base branch has no {FILE}, so the default rules apply until one is merged"));
+                print_note(format!(
+                    "the base branch has no {SETTINGS_FILE_NAME}, so the default rules apply until one is merged"
+                ));
             }
             return Ok(settings);
         };
-        let source = settings.source_of(&path);
-        refuse_links_out([&source])?;
+        let source = settings.redirect_to_base_checkout(&path);
+        reject_symlinks_leaving_repository([&source])?;
         let folder = folder_of(&path);
-        let resolver =
-            Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: settings.base.as_ref(), folder };
+        let resolver = SettingsPathResolver {
+            boundary: Boundary::around(paths.iter().chain([&folder])),
+            base: settings.base.as_ref(),
+            folder,
+        };
         if self.config.is_none() && !resolver.boundary.holds_named(&source) && settings.base.is_none() {
-            return Err(Failure::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "{}: this link leads out of its folder; name its target with --config",
                 path.display()
             )));
@@ -98,12 +104,12 @@ impl SettingsArgs {
 
 impl Settings {
     /// Reads the plimsoll.toml nearest to the working directory, but only the settings that the webhook also has.
-    pub(super) fn load_rules(given: &Given) -> Result<Self, Failure> {
+    pub(super) fn load_only_webhook_settings(given: &ExplicitArguments) -> Result<Self, CliError> {
         let mut settings = Self { given: given.clone(), ..Self::default() };
-        settings.path = settings.find_file(Path::new("."));
+        settings.path = settings.find_nearest_settings_file(Path::new("."));
         if let Some(path) = &settings.path {
-            refuse_links_out([path])?;
-            settings.file = SettingsFile::read_rules(path)?;
+            reject_symlinks_leaving_repository([path])?;
+            settings.file = SettingsFile::read_only_webhook_settings(path)?;
         }
         Ok(settings)
     }
@@ -111,55 +117,61 @@ impl Settings {
     /// Reads the purposes declared in the plimsoll.toml of `checkout`, or of the working tree if `checkout` is `None`.
     /// The returned paths point into the working tree. Returns `None` under `--config` or `--no-config`, or if the file
     /// is invalid.
-    pub(crate) fn read_purposes_of(
+    pub(crate) fn read_purposes_declared_in_checkout(
         &self,
         checkout: Option<&BaseCheckout>,
         paths: &[PathBuf],
     ) -> Option<Vec<PurposeDeclaration>> {
-        if self.is_given(&["config", "no_config"]) {
+        if self.is_any_argument_given(&["config", "no_config"]) {
             return None;
         }
         let mut other = Self { base: checkout.cloned(), ..Self::default() };
         let first = paths.first()?;
-        let near = other.find_file(&if first.is_dir() { first.clone() } else { folder_of(first) });
-        let Some(path) = near.or_else(|| other.find_file(Path::new("."))) else { return Some(Vec::new()) };
-        let source = other.source_of(&path);
-        refuse_links_out([&source]).ok()?;
+        let near = other.find_nearest_settings_file(&if first.is_dir() { first.clone() } else { folder_of(first) });
+        let Some(path) = near.or_else(|| other.find_nearest_settings_file(Path::new("."))) else {
+            return Some(Vec::new());
+        };
+        let source = other.redirect_to_base_checkout(&path);
+        reject_symlinks_leaving_repository([&source]).ok()?;
         let folder = folder_of(&path);
-        let resolver = Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: checkout, folder };
+        let resolver =
+            SettingsPathResolver { boundary: Boundary::around(paths.iter().chain([&folder])), base: checkout, folder };
         Some(SettingsFile::read(&source, &resolver, &mut other.excludes).ok()?.purposes)
     }
 
     /// Returns true if any of these arguments was given as a flag or an environment variable. An id is the name of a
     /// clap field.
-    pub(crate) fn is_given(&self, argument_ids: &[&str]) -> bool {
+    pub(crate) fn is_any_argument_given(&self, argument_ids: &[&str]) -> bool {
         argument_ids.iter().any(|id| self.given.contains(id))
     }
 
-    pub(super) fn name_file(&self) -> Option<String> {
+    pub(super) fn display_path_of_settings_file(&self) -> Option<String> {
         self.path.as_ref().map(|path| path.strip_prefix(".").unwrap_or(path).display().to_string())
     }
 
     /// Returns the settings of `policies` for the report, with the source of the profile and of the ruleset.
-    pub(crate) fn trace(&self, policies: &Policies) -> RunSettings {
+    pub(crate) fn run_settings_with_their_sources(&self, policies: &Policies) -> RunSettings {
         let used = policies.installation_defaults();
-        let profile_file = self.name_file().filter(|_| self.file.profile.as_ref() == Some(&used.profile));
-        let ruleset_file = self.name_file().filter(|_| used.ruleset.is_some() && used.ruleset == self.file.ruleset);
+        let profile_file =
+            self.display_path_of_settings_file().filter(|_| self.file.profile.as_ref() == Some(&used.profile));
+        let ruleset_file = self
+            .display_path_of_settings_file()
+            .filter(|_| used.ruleset.is_some() && used.ruleset == self.file.ruleset);
         let mut settings = RunSettings::new(policies);
-        settings.profile_from = self.given.name_origin("profile").or(profile_file);
-        settings.ruleset_from = self.given.name_origin("ruleset").or(ruleset_file);
+        settings.profile_from = self.given.describe_source_of_argument("profile").or(profile_file);
+        settings.ruleset_from = self.given.describe_source_of_argument("ruleset").or(ruleset_file);
         settings
     }
 
     /// Returns true if `paths` cover the whole project that plimsoll.toml describes.
-    pub(crate) fn is_whole_project(&self, paths: &[PathBuf]) -> bool {
+    pub(crate) fn paths_cover_whole_project(&self, paths: &[PathBuf]) -> bool {
         let folder = self.path.as_deref().and_then(|file| fs::canonicalize(folder_of(file)).ok()).unwrap_or_default();
         paths == self.file.paths || paths.iter().flat_map(fs::canonicalize).any(|path| folder.starts_with(path))
     }
 
     /// Returns the path from which to read a policy, baseline or settings file: in the `--settings-from` checkout, if
     /// there is one.
-    pub(crate) fn source_of(&self, file: &Path) -> PathBuf {
+    pub(crate) fn redirect_to_base_checkout(&self, file: &Path) -> PathBuf {
         match &self.base {
             Some(base) if file.as_os_str() != "-" => base.redirect(file),
             _ => file.to_owned(),
@@ -167,12 +179,12 @@ impl Settings {
     }
 
     /// Searches for plimsoll.toml in `folder` and its ancestors, up to the root of the git repository.
-    fn find_file(&self, folder: &Path) -> Option<PathBuf> {
+    fn find_nearest_settings_file(&self, folder: &Path) -> Option<PathBuf> {
         let mut named = folder.to_owned();
         for real in fs::canonicalize(folder).ok()?.ancestors() {
-            if self.source_of(&real.join(FILE)).is_file() {
+            if self.redirect_to_base_checkout(&real.join(SETTINGS_FILE_NAME)).is_file() {
                 let is_same = fs::canonicalize(&named).is_ok_and(|resolved| resolved == real);
-                return Some(if is_same { named.join(FILE) } else { real.join(FILE) });
+                return Some(if is_same { named.join(SETTINGS_FILE_NAME) } else { real.join(SETTINGS_FILE_NAME) });
             }
             if real.join(".git").exists() {
                 break;
@@ -185,14 +197,14 @@ impl Settings {
 
 /// The arguments that the user gave as a flag or an environment variable, by clap id.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Given(BTreeMap<String, ValueSource>);
+pub(crate) struct ExplicitArguments(BTreeMap<String, ValueSource>);
 
-impl Given {
+impl ExplicitArguments {
     pub(crate) fn contains(&self, argument_id: &str) -> bool {
         self.0.contains_key(argument_id)
     }
 
-    fn name_origin(&self, argument_id: &str) -> Option<String> {
+    fn describe_source_of_argument(&self, argument_id: &str) -> Option<String> {
         let is_variable = *self.0.get(argument_id)? == ValueSource::EnvVariable;
         Some(if is_variable {
             format!("PLIMSOLL_{}", argument_id.to_uppercase())
@@ -202,7 +214,7 @@ impl Given {
     }
 }
 
-impl FromArgMatches for Given {
+impl FromArgMatches for ExplicitArguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let ids = matches.ids().map(clap::Id::as_str);
         let sources = ids.filter_map(|id| Some((id.to_owned(), matches.value_source(id)?)));
@@ -215,7 +227,7 @@ impl FromArgMatches for Given {
     }
 }
 
-impl Args for Given {
+impl Args for ExplicitArguments {
     fn augment_args(command: Command) -> Command {
         command
     }

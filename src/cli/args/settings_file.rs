@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use toml::Spanned;
 
 use super::text_file;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
 use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration};
@@ -42,7 +42,7 @@ pub(crate) struct SettingsFile {
     /// The Helm values of each `[[chart]]` entry with a `path`, by the chart's canonical folder.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
     /// The Helm values of each `[[chart]]` entry with a `name`, which selects a chart in the `--charts` folders.
-    pub(crate) stored_charts: Vec<(String, ChartValues)>,
+    pub(crate) charts_by_name: Vec<(String, ChartValues)>,
     pub(crate) ignored: Vec<IgnoredRule>,
     pub(crate) purposes: Vec<PurposeDeclaration>,
     pub(crate) images: Vec<ImageAlias>,
@@ -71,7 +71,7 @@ pub(crate) enum FailOn {
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-struct Written {
+struct WrittenSettings {
     paths: Vec<Spanned<String>>,
     exclude: Vec<Spanned<String>>,
     namespace: Option<String>,
@@ -96,7 +96,7 @@ struct Written {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct WrittenRules {
+struct WrittenWebhookSettings {
     profile: Option<String>,
     default_memory: Option<Spanned<String>>,
     ruleset: Option<Spanned<toml::Value>>,
@@ -145,10 +145,10 @@ struct WrittenChart {
 }
 
 /// An error in plimsoll.toml: the byte range that it concerns, and the message.
-type Mistake = (Range<usize>, String);
+type SpannedSettingsError = (Range<usize>, String);
 
 /// Resolves the paths in plimsoll.toml, and rejects those that lead out of the repository.
-pub(super) struct Reach<'a> {
+pub(super) struct SettingsPathResolver<'a> {
     /// The folder of plimsoll.toml, to which its paths are relative.
     pub(super) folder: PathBuf,
     pub(super) boundary: Boundary,
@@ -158,32 +158,42 @@ pub(super) struct Reach<'a> {
 
 impl SettingsFile {
     /// Reads and validates a plimsoll.toml, and adds its `exclude` patterns to `excludes`.
-    pub(super) fn read(path: &Path, resolver: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
-        let (name, text) = text_file::read(path, "a TOML file with settings")?;
-        let checked = parse(&text).and_then(|written| Self::check(written, &text, resolver, excludes));
-        checked.map_err(|mistake| locate(&name, &text, mistake))
+    pub(super) fn read(
+        path: &Path,
+        resolver: &SettingsPathResolver,
+        excludes: &mut Excludes,
+    ) -> Result<Self, CliError> {
+        let (name, text) = text_file::read_text_file(path, "a TOML file with settings")?;
+        let checked =
+            parse_toml(&text).and_then(|written| Self::validate_written_settings(written, &text, resolver, excludes));
+        checked.map_err(|mistake| to_failure_with_line_and_column(&name, &text, mistake))
     }
 
     /// Reads only the settings that the webhook also has, so that an outdated path in the file doesn't stop an audit.
-    pub(super) fn read_rules(path: &Path) -> Result<Self, Failure> {
-        let (name, text) = text_file::read(path, "a TOML file with settings")?;
-        let located = |mistake| locate(&name, &text, mistake);
-        let written: WrittenRules = parse(&text).map_err(located)?;
+    pub(super) fn read_only_webhook_settings(path: &Path) -> Result<Self, CliError> {
+        let (name, text) = text_file::read_text_file(path, "a TOML file with settings")?;
+        let located = |mistake| to_failure_with_line_and_column(&name, &text, mistake);
+        let written: WrittenWebhookSettings = parse_toml(&text).map_err(located)?;
         let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
         let images = validate_image_aliases(written.image).map_err(located)?;
-        let default_memory = check_default_memory(written.default_memory).map_err(located)?;
+        let default_memory = parse_default_memory(written.default_memory).map_err(located)?;
         Ok(Self { profile: written.profile, ruleset, default_memory, images, ..Self::default() })
     }
 
     /// Returns the webhook settings that correspond to this file.
-    pub(crate) fn defaults(&self) -> InstallationDefaults {
+    pub(crate) fn to_webhook_defaults(&self) -> InstallationDefaults {
         let unset = InstallationDefaults::default();
         let profile = self.profile.clone().unwrap_or(unset.profile);
         let images = self.images.clone();
         InstallationDefaults { profile, ruleset: self.ruleset, default_memory: self.default_memory, images, ..unset }
     }
 
-    fn check(written: Written, file_text: &str, resolver: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
+    fn validate_written_settings(
+        written: WrittenSettings,
+        file_text: &str,
+        resolver: &SettingsPathResolver,
+        excludes: &mut Excludes,
+    ) -> Result<Self, SpannedSettingsError> {
         if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
@@ -210,29 +220,34 @@ impl SettingsFile {
         let ChartEntries { by_folder: charts, by_name: stored_charts } =
             validate_chart_entries(written.chart, resolver)?;
         Ok(Self {
-            paths: resolver.resolve_all(&written.paths, None)?,
+            paths: resolver.resolve_existing_paths(&written.paths, None)?,
             namespace: written.namespace,
             profile: written.profile.map(Spanned::into_inner),
-            policy: resolver.resolve_all(&written.policy, resolver.base)?,
+            policy: resolver.resolve_existing_paths(&written.policy, resolver.base)?,
             ruleset,
-            default_memory: check_default_memory(written.default_memory)?,
+            default_memory: parse_default_memory(written.default_memory)?,
             threshold: written.threshold,
             fail_on: written.fail_on.map(Spanned::into_inner),
             strict: written.strict,
             require_workloads: written.require_workloads,
-            baseline: written.baseline.map(|file| resolver.resolve(&file)).transpose()?,
+            baseline: written.baseline.map(|file| resolver.resolve_within_repository(&file)).transpose()?,
             no_render: written.render == Some(false),
-            chart_folders: resolver.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
-            capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
+            chart_folders: resolver
+                .resolve_existing_paths(&written.charts.map(list_folders).unwrap_or_default(), None)?,
+            capabilities: validate_helm_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
-            stored_charts,
+            charts_by_name: stored_charts,
             images: validate_image_aliases(written.image)?,
             purposes: written
                 .purpose
                 .iter()
-                .map(|purpose| check_purpose(purpose, resolver))
+                .map(|purpose| validate_purpose_entry(purpose, resolver))
                 .collect::<Result<_, _>>()?,
-            ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, resolver)).collect::<Result<_, _>>()?,
+            ignored: written
+                .ignore
+                .iter()
+                .map(|ignore| validate_ignore_entry(ignore, resolver))
+                .collect::<Result<_, _>>()?,
         })
     }
 }
@@ -243,13 +258,16 @@ struct ChartEntries {
     by_name: Vec<(String, ChartValues)>,
 }
 
-fn validate_chart_entries(entries: Vec<Spanned<WrittenChart>>, resolver: &Reach) -> Result<ChartEntries, Mistake> {
+fn validate_chart_entries(
+    entries: Vec<Spanned<WrittenChart>>,
+    resolver: &SettingsPathResolver,
+) -> Result<ChartEntries, SpannedSettingsError> {
     let (mut charts, mut stored_charts) = (Vec::new(), Vec::new());
     for entry in entries {
         let (span, chart) = (entry.span(), entry.into_inner());
-        let folder = chart.path.as_ref().map(|path| check_chart_folder(path, resolver)).transpose()?;
-        let (files, release) = (resolver.resolve_all(&chart.values, None)?, chart.release_name);
-        let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
+        let folder = chart.path.as_ref().map(|path| resolve_chart_folder(path, resolver)).transpose()?;
+        let (files, release) = (resolver.resolve_existing_paths(&chart.values, None)?, chart.release_name);
+        let capabilities = validate_helm_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
         let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
         match (folder, chart.name) {
             (Some(folder), None) => charts.push((folder, values)),
@@ -261,18 +279,25 @@ fn validate_chart_entries(entries: Vec<Spanned<WrittenChart>>, resolver: &Reach)
 }
 
 /// Returns the canonical path of a chart's folder. Fails if the folder has no Chart.yaml.
-fn check_chart_folder(path: &Spanned<String>, resolver: &Reach) -> Result<PathBuf, Mistake> {
-    let real = fs::canonicalize(resolver.resolve(path)?).ok();
+fn resolve_chart_folder(
+    path: &Spanned<String>,
+    resolver: &SettingsPathResolver,
+) -> Result<PathBuf, SpannedSettingsError> {
+    let real = fs::canonicalize(resolver.resolve_within_repository(path)?).ok();
     real.filter(|real| real.join("Chart.yaml").is_file())
         .ok_or_else(|| (path.span(), format!("{} is not a folder with a Chart.yaml", path.get_ref())))
 }
 
-fn locate(file_name: &str, file_text: &str, (span, message): Mistake) -> Failure {
+fn to_failure_with_line_and_column(
+    file_name: &str,
+    file_text: &str,
+    (span, message): SpannedSettingsError,
+) -> CliError {
     let Position { line, column, .. } = Position::START.after(file_text.get(..span.start).unwrap_or_default());
-    Failure::Usage(format!("{file_name}:{line}:{column}: {message}"))
+    CliError::Usage(format!("{file_name}:{line}:{column}: {message}"))
 }
 
-fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
+fn parse_toml<T: DeserializeOwned>(text: &str) -> Result<T, SpannedSettingsError> {
     toml::from_str(text).map_err(|error| {
         let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();
         let line = text.get(before.rfind('\n').map_or(0, |end| end + 1)..).unwrap_or_default();
@@ -294,7 +319,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
     })
 }
 
-fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<MemorySize>, Mistake> {
+fn parse_default_memory(written: Option<Spanned<String>>) -> Result<Option<MemorySize>, SpannedSettingsError> {
     let Some(written) = written else { return Ok(None) };
     match written.get_ref().parse() {
         Ok(size) => Ok(Some(size)),
@@ -302,7 +327,10 @@ fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<Memor
     }
 }
 
-fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<IgnoredRule, Mistake> {
+fn validate_ignore_entry(
+    written: &WrittenIgnore,
+    resolver: &SettingsPathResolver,
+) -> Result<IgnoredRule, SpannedSettingsError> {
     let (span, rule) = (written.rule.span(), rules::resolve_rule_alias(written.rule.get_ref()));
     if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
@@ -316,7 +344,7 @@ fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<IgnoredRule
         if listed.get_ref().is_empty() {
             return Err((listed.span(), "`paths` is empty; leave it out to ignore the rule everywhere".to_owned()));
         }
-        paths = canonicalize_listed(listed.get_ref(), resolver)?;
+        paths = resolve_and_canonicalize_paths(listed.get_ref(), resolver)?;
     }
     Ok(IgnoredRule {
         rule: rule.to_owned(),
@@ -326,7 +354,10 @@ fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<IgnoredRule
     })
 }
 
-fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<PurposeDeclaration, Mistake> {
+fn validate_purpose_entry(
+    written: &WrittenPurpose,
+    resolver: &SettingsPathResolver,
+) -> Result<PurposeDeclaration, SpannedSettingsError> {
     let text = written.value.get_ref();
     let value = text
         .parse::<Purpose>()
@@ -337,7 +368,7 @@ fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<PurposeDe
         if paths.get_ref().is_empty() {
             return Err((paths.span(), "`paths` is empty; leave it out to mean all files".to_owned()));
         }
-        declaration.paths = canonicalize_listed(paths.get_ref(), resolver)?;
+        declaration.paths = resolve_and_canonicalize_paths(paths.get_ref(), resolver)?;
     }
     if let Some(workloads) = &written.workloads {
         if workloads.get_ref().is_empty() {
@@ -348,7 +379,7 @@ fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<PurposeDe
     Ok(declaration)
 }
 
-fn validate_image_aliases(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, Mistake> {
+fn validate_image_aliases(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, SpannedSettingsError> {
     let mut images = Vec::new();
     for alias in written {
         let span = alias.span();
@@ -357,11 +388,14 @@ fn validate_image_aliases(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<Image
     Ok(images)
 }
 
-fn canonicalize_listed(listed: &[Spanned<String>], resolver: &Reach) -> Result<Vec<PathBuf>, Mistake> {
+fn resolve_and_canonicalize_paths(
+    listed: &[Spanned<String>],
+    resolver: &SettingsPathResolver,
+) -> Result<Vec<PathBuf>, SpannedSettingsError> {
     let mut paths = Vec::new();
     for path in listed {
         // With `--settings-from`, a missing path is no error, since the pull request may have deleted it.
-        let resolved = resolver.resolve(path)?;
+        let resolved = resolver.resolve_within_repository(path)?;
         match fs::canonicalize(&resolved) {
             Ok(real) => paths.push(real),
             Err(_) if resolver.base.is_some() => paths.push(resolved),
@@ -380,20 +414,23 @@ fn list_folders(written: Spanned<Folders>) -> Vec<Spanned<String>> {
     folders.into_iter().map(|folder| Spanned::new(span.clone(), folder)).collect()
 }
 
-fn check_capabilities(version: Option<&Spanned<String>>, api_versions: Vec<String>) -> Result<Capabilities, Mistake> {
+fn validate_helm_capabilities(
+    version: Option<&Spanned<String>>,
+    api_versions: Vec<String>,
+) -> Result<Capabilities, SpannedSettingsError> {
     let checked =
         version.map(|text| Capabilities::check_kube_version(text.get_ref()).map_err(|error| (text.span(), error)));
     Ok(Capabilities { kube_version: checked.transpose()?, api_versions })
 }
 
-fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Ruleset, Mistake> {
+fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Ruleset, SpannedSettingsError> {
     // An unquoted version is taken from the file's text, because 0.10 and 0.1 are equal as floats.
     let written = ruleset.get_ref().as_str().or(file_text.get(ruleset.span())).unwrap_or_default();
     Ruleset::parse_number_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
 }
 
-impl Reach<'_> {
-    fn resolve(&self, written: &Spanned<String>) -> Result<PathBuf, Mistake> {
+impl SettingsPathResolver<'_> {
+    fn resolve_within_repository(&self, written: &Spanned<String>) -> Result<PathBuf, SpannedSettingsError> {
         let path = normalize(&self.folder.join(written.get_ref()));
         if !self.boundary.holds_named(&path) {
             let message = format!("{} leads out of the repository; name it on the command line", path.display());
@@ -405,10 +442,14 @@ impl Reach<'_> {
     }
 
     /// Resolves paths, and fails if one does not exist. If `base` is given, existence is checked in that checkout.
-    fn resolve_all(&self, paths: &[Spanned<String>], base: Option<&BaseCheckout>) -> Result<Vec<PathBuf>, Mistake> {
+    fn resolve_existing_paths(
+        &self,
+        paths: &[Spanned<String>],
+        base: Option<&BaseCheckout>,
+    ) -> Result<Vec<PathBuf>, SpannedSettingsError> {
         let mut resolved = Vec::with_capacity(paths.len());
         for written in paths {
-            let path = self.resolve(written)?;
+            let path = self.resolve_within_repository(written)?;
             if !base.map_or_else(|| path.exists(), |base| base.redirect(&path).exists()) {
                 return Err((written.span(), format!("{} does not exist", path.display())));
             }

@@ -4,37 +4,41 @@ use std::io;
 use std::path::Path;
 
 use super::diagnostics::print_diagnostics;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::manifests::{STDIN, read_file, read_stdin};
 use crate::yaml::{decode, find_replaced_bytes, read_documents};
 
 /// The description of a policy file, for error messages.
-pub(crate) const POLICIES: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
+pub(crate) const POLICY_FILE_DESCRIPTION: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
 
 /// Reads a file, or standard input for `-`, and returns its display name and its text. `expected_content` describes the
 /// expected file in error messages.
 ///
 /// Ignored YAML values, such as the first of two equal keys, are reported on standard error.
-pub(crate) fn read(path: &Path, expected_content: &str) -> Result<(String, String), Failure> {
-    let (name, text) = read_without_notes(path, expected_content)?;
+pub(crate) fn read_text_file(path: &Path, expected_content: &str) -> Result<(String, String), CliError> {
+    let (name, text) = read_text_file_without_yaml_notes(path, expected_content)?;
     print_diagnostics(&read_documents(&name, &text).notes);
     Ok((name, text))
 }
 
 /// Reads a file as [`read_text_file`] does, but leaves the reporting of ignored YAML values to the caller.
-pub(crate) fn read_without_notes(path: &Path, expected_content: &str) -> Result<(String, String), Failure> {
+pub(crate) fn read_text_file_without_yaml_notes(
+    path: &Path,
+    expected_content: &str,
+) -> Result<(String, String), CliError> {
     let is_stdin = path.as_os_str() == "-";
     let name = if is_stdin { STDIN.to_owned() } else { path.display().to_string() };
     let read = if is_stdin { read_stdin() } else { read_file(path) };
-    let bytes =
-        read.map_err(|error| Failure::Usage(format!("{name}: {}", why(&error, path.is_dir(), expected_content))))?;
-    let (text, encoding) = decode(bytes).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
+    let bytes = read.map_err(|error| {
+        CliError::Usage(format!("{name}: {}", describe_read_error(&error, path.is_dir(), expected_content)))
+    })?;
+    let (text, encoding) = decode(bytes).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
     print_diagnostics(find_replaced_bytes(&name, &text, encoding).as_slice());
     Ok((name, text))
 }
 
 /// Describes why a file or folder can't be read, and what was expected at its path.
-pub(crate) fn why(error: &io::Error, is_folder: bool, expected_content: &str) -> String {
+pub(crate) fn describe_read_error(error: &io::Error, is_folder: bool, expected_content: &str) -> String {
     match error.kind() {
         _ if is_folder => format!("is a folder; expected {expected_content}"),
         io::ErrorKind::NotFound => format!("there is no such file or folder; expected {expected_content}"),

@@ -8,8 +8,8 @@ use clap::Args;
 use futures_util::future::join_all;
 use serde_json::Value;
 
-use super::cluster::{Cluster, ClusterArgs, block_on};
-use crate::cli::failure::Failure;
+use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
+use crate::cli::failure::CliError;
 use crate::cluster::{ListScope, ReadError, item_of_list};
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
 use crate::manifests::{Document, Manifests};
@@ -19,7 +19,7 @@ use crate::report::MarkedWorkload;
 use crate::workload::{Reading, Workload};
 
 /// The number of workloads whose referenced objects are fetched concurrently.
-const AT_ONCE: usize = 8;
+const CONCURRENT_WORKLOADS: usize = 8;
 
 /// Which workload is meant.
 #[derive(Debug, Args)]
@@ -49,18 +49,18 @@ pub(crate) struct GivenWorkload {
 /// The workloads that the arguments select.
 #[derive(Default)]
 pub(crate) struct GivenWorkloads {
-    pub(crate) found: Vec<GivenWorkload>,
+    pub(crate) workloads: Vec<GivenWorkload>,
     /// Under `-A`, the kinds or files that could not be read, each with the reason.
     unread: Vec<String>,
 }
 
 impl GivenWorkloads {
     /// Fails if the list may lack a workload. An uninstall relies on a complete list.
-    pub(crate) fn check_complete(&self) -> Result<(), Failure> {
+    pub(crate) fn fail_if_list_is_incomplete(&self) -> Result<(), CliError> {
         if self.unread.is_empty() {
             return Ok(());
         }
-        Err(Failure::Run(format!("workloads may be missing from this list: {}", self.unread.join("; "))))
+        Err(CliError::Run(format!("workloads may be missing from this list: {}", self.unread.join("; "))))
     }
 }
 
@@ -72,31 +72,34 @@ pub(crate) struct WorkloadName {
 
 impl WorkloadArgs {
     /// Reads the selected Redis workloads, and prints a note to standard error if there are none.
-    pub(crate) fn read(&self) -> Result<GivenWorkloads, Failure> {
+    pub(crate) fn read_selected_workloads(&self) -> Result<GivenWorkloads, CliError> {
         if let Some(target) = &self.target {
-            return Ok(GivenWorkloads { found: self.read_named(target)?, unread: Vec::new() });
+            return Ok(GivenWorkloads { workloads: self.read_named_workloads(target)?, unread: Vec::new() });
         }
-        let mut given =
-            if self.file.is_empty() { block_on(list_marked(&self.cluster))? } else { read_marked(&self.file) };
-        given.found.sort_by_cached_key(|GivenWorkload { workload, .. }| {
+        let mut given = if self.file.is_empty() {
+            block_on(list_marked_workloads_in_cluster(&self.cluster))?
+        } else {
+            read_marked_workloads_from_files(&self.file)
+        };
+        given.workloads.sort_by_cached_key(|GivenWorkload { workload, .. }| {
             (workload.object.namespace.clone(), workload.object.clone())
         });
-        if given.found.is_empty() {
-            given.check_complete()?;
+        if given.workloads.is_empty() {
+            given.fail_if_list_is_incomplete()?;
             let _ = writeln!(io::stderr().lock(), "plimsoll: no workload holds values that Plimsoll wrote");
         }
         Ok(given)
     }
 
-    fn read_named(&self, target: &str) -> Result<Vec<GivenWorkload>, Failure> {
+    fn read_named_workloads(&self, target: &str) -> Result<Vec<GivenWorkload>, CliError> {
         let mut paths = self.file.clone();
         let name = if target == "-" { None } else { Some(WorkloadName::parse(target)?) };
         if name.is_none() {
             paths.push(PathBuf::from("-"));
         }
         let workloads = match &name {
-            Some(name) if paths.is_empty() => block_on(self.read_cluster(name))?.into_iter().collect(),
-            _ => self.read_files(&paths, name.as_ref()),
+            Some(name) if paths.is_empty() => block_on(self.read_workload_from_cluster(name))?.into_iter().collect(),
+            _ => self.read_workloads_from_files(&paths, name.as_ref()),
         };
         if workloads.is_empty() {
             let named = if name.is_some() { " of that name" } else { "" };
@@ -105,26 +108,28 @@ impl WorkloadArgs {
         Ok(workloads)
     }
 
-    fn read_files(&self, paths: &[PathBuf], name: Option<&WorkloadName>) -> Vec<GivenWorkload> {
-        let objects = GivenObjects::read(paths);
+    fn read_workloads_from_files(&self, paths: &[PathBuf], name: Option<&WorkloadName>) -> Vec<GivenWorkload> {
+        let objects = ObjectsFromFiles::read(paths);
         let mut workloads = Vec::new();
         for object in &objects.all {
-            if !self.is_meant(name, &ObjectRef::of(object)) {
+            if !self.matches_name_and_namespace(name, &ObjectRef::of(object)) {
                 continue;
             }
-            if let Some(workload) = read_resource(object, &objects).or_else(|| Workload::read(object, &objects)) {
+            if let Some(workload) =
+                read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects))
+            {
                 workloads.push(GivenWorkload { object: Arc::clone(object), workload });
             }
         }
         workloads
     }
 
-    fn is_meant(&self, name: Option<&WorkloadName>, object: &ObjectRef) -> bool {
+    fn matches_name_and_namespace(&self, name: Option<&WorkloadName>, object: &ObjectRef) -> bool {
         name.is_none_or(|name| name.matches(object))
             && self.namespace.as_ref().is_none_or(|namespace| *namespace == object.namespace)
     }
 
-    async fn read_cluster(&self, name: &WorkloadName) -> Result<Option<GivenWorkload>, Failure> {
+    async fn read_workload_from_cluster(&self, name: &WorkloadName) -> Result<Option<GivenWorkload>, CliError> {
         let cluster = self.cluster.connect().await?;
         let namespace = self.namespace.as_ref().unwrap_or(&cluster.namespace);
         let object = match cluster.reader.get(name.kind, namespace, &name.name).await {
@@ -132,22 +137,22 @@ impl WorkloadArgs {
             Err(ReadError::NotFound) => return Ok(None),
             Err(error) => {
                 let object = ObjectRef::new(name.kind.api_version, name.kind.name, namespace, &name.name);
-                return Err(Failure::Run(format!("{object}: {error}")));
+                return Err(CliError::Run(format!("{object}: {error}")));
             }
         };
-        let workload = read_with_surroundings(&cluster, &object).await;
+        let workload = read_workload_fetching_referenced_objects(&cluster, &object).await;
         Ok(workload.map(|workload| GivenWorkload { object, workload }))
     }
 }
 
 /// Lists the cluster's workloads that have owned values.
-async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
+async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<GivenWorkloads, CliError> {
     let cluster = cluster.connect().await?;
     let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
     for kind in Kind::judged_kinds() {
         let keep = |item: &str| {
             let object = item.contains("plimsoll.dev/").then(|| item_of_list(kind, item))??;
-            Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| holds_values(object))
+            Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| is_workload_with_owned_values(object))
         };
         match cluster.reader.list(kind, &ListScope::default(), keep).await {
             Ok(listed) => objects.extend(listed),
@@ -156,25 +161,27 @@ async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
             Err(error @ (ReadError::Forbidden | ReadError::Refused { .. })) => {
                 given.unread.push(format!("{}: {error}", kind.plural));
             }
-            Err(error) => return Err(Failure::Run(format!("can't list {}: {error}", kind.plural))),
+            Err(error) => return Err(CliError::Run(format!("can't list {}: {error}", kind.plural))),
         }
     }
-    for batch in objects.chunks(AT_ONCE) {
-        let workloads = join_all(batch.iter().map(|object| read_with_surroundings(&cluster, object))).await;
-        given
-            .found
-            .extend(batch.iter().zip(workloads).map(|(object, workload)| GivenWorkload::marked(object, workload)));
+    for batch in objects.chunks(CONCURRENT_WORKLOADS) {
+        let workloads =
+            join_all(batch.iter().map(|object| read_workload_fetching_referenced_objects(&cluster, object))).await;
+        given.workloads.extend(
+            batch.iter().zip(workloads).map(|(object, workload)| GivenWorkload::from_marked_object(object, workload)),
+        );
     }
     Ok(given)
 }
 
 /// Lists the workloads in these files that have owned values.
-fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
-    let objects = GivenObjects::read(paths);
+fn read_marked_workloads_from_files(paths: &[PathBuf]) -> GivenWorkloads {
+    let objects = ObjectsFromFiles::read(paths);
     let mut given = GivenWorkloads::default();
-    for object in objects.all.iter().filter(|object| holds_values(object)) {
-        let workload = read_resource(object, &objects).or_else(|| Workload::read(object, &objects));
-        given.found.push(GivenWorkload::marked(object, workload));
+    for object in objects.all.iter().filter(|object| is_workload_with_owned_values(object)) {
+        let workload =
+            read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects));
+        given.workloads.push(GivenWorkload::from_marked_object(object, workload));
     }
     if !objects.are_complete {
         given.unread.push("not all files could be read".to_owned());
@@ -184,30 +191,33 @@ fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
 
 /// Returns true for a workload whose mark has an owned value or can't be parsed. An object that another workload
 /// controls is skipped, because controllers copy the mark to the objects that they create.
-fn holds_values(object: &Value) -> bool {
+fn is_workload_with_owned_values(object: &Value) -> bool {
     let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::can_have_findings);
     if !is_workload(&ObjectRef::of(object)) || find_controller_owner(object).is_some_and(|owner| is_workload(&owner)) {
         return false;
     }
-    let marked = MarkedWorkload::read(&name_only(object), object);
+    let marked = MarkedWorkload::read(&placeholder_workload_without_containers(object), object);
     marked.is_unreadable || !marked.values.is_empty()
 }
 
 /// Returns a placeholder model that has the object's name and no containers.
-fn name_only(object: &Value) -> Workload {
+fn placeholder_workload_without_containers(object: &Value) -> Workload {
     Workload { object: ObjectRef::of(object), ..Workload::of_address("") }
 }
 
 impl GivenWorkload {
     /// Pairs a marked object with its model. `workload` is `None` if only a policy's `images` identify the object as
     /// Redis; a placeholder is used then.
-    fn marked(object: &Arc<Value>, workload: Option<Workload>) -> Self {
-        Self { object: Arc::clone(object), workload: workload.unwrap_or_else(|| name_only(object)) }
+    fn from_marked_object(object: &Arc<Value>, workload: Option<Workload>) -> Self {
+        Self {
+            object: Arc::clone(object),
+            workload: workload.unwrap_or_else(|| placeholder_workload_without_containers(object)),
+        }
     }
 }
 
 /// Builds the model of an operator's custom resource, under the resource's name; `None` for any other object.
-fn read_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> {
+fn read_workload_of_operator_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> {
     let expansion = operators::expand(object, inventory)?;
     let component = expansion.components.first()?;
     let mut workload = component.read(inventory.into())?;
@@ -217,10 +227,10 @@ fn read_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> 
 }
 
 /// Builds the model of `object`, fetching the objects that it references from the cluster.
-async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Workload> {
+async fn read_workload_fetching_referenced_objects(cluster: &ConnectedCluster, object: &Value) -> Option<Workload> {
     let (mut seen, mut rounds) = (Snapshot::new(), LookupRounds::default());
     loop {
-        let reading = match read_resource(object, &seen) {
+        let reading = match read_workload_of_operator_resource(object, &seen) {
             Some(workload) => Reading::Workload(Arc::new(workload)),
             None => Reading::of_object(object, &seen),
         };
@@ -236,11 +246,11 @@ async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Wor
 }
 
 impl WorkloadName {
-    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
+    pub(crate) fn parse(text: &str) -> Result<Self, CliError> {
         let parts = text.split_once('/').and_then(|(kind, name)| Some((Kind::named(kind)?, name)));
         let Some((kind, name)) = parts else {
             let hint = "does not name a workload; write sts/NAME, deploy/NAME, ds/NAME or pod/NAME";
-            return Err(Failure::Usage(format!("`{text}` {hint}")));
+            return Err(CliError::Usage(format!("`{text}` {hint}")));
         };
         Ok(Self { kind, name: name.to_owned() })
     }
@@ -251,12 +261,12 @@ impl WorkloadName {
 }
 
 /// An inventory of the objects in the given files. Every other look-up is unknown.
-struct GivenObjects {
+struct ObjectsFromFiles {
     all: Vec<Arc<Value>>,
     are_complete: bool,
 }
 
-impl GivenObjects {
+impl ObjectsFromFiles {
     /// Reads the objects in `paths`, and prints to standard error what could not be read.
     fn read(paths: &[PathBuf]) -> Self {
         let mut manifests = Manifests::read(paths);
@@ -269,7 +279,7 @@ impl GivenObjects {
     }
 }
 
-impl Inventory for GivenObjects {
+impl Inventory for ObjectsFromFiles {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let found = match lookup {
             Lookup::Object(name) => self.all.iter().find(|object| ObjectRef::of(object) == *name),

@@ -9,27 +9,31 @@ use std::process::ExitCode;
 use clap::Args;
 use jiff::Timestamp;
 
-use self::selection::{AuditSelection, Name};
+use self::selection::{AuditSelection, AuditedWorkloadName};
 use super::args::cluster::{ClusterArgs, block_on};
 use super::args::cluster_settings::{ClusterSettingsArgs, LocalPolicies};
 use super::args::diagnostics::{print_diagnostics, print_note};
-use super::args::live::{LiveObjects, LiveScope, note_lowering, policy_objects};
+use super::args::live::{
+    ClusterObjectsRead, ClusterWorkloadScope, list_policy_and_exception_objects, warn_if_policies_weaken_defaults,
+};
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
-use super::args::ruleset_notes::note_newer_ruleset;
+use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
-use super::failure::Failure;
-use super::installed::note_idle_labels;
-use super::progress::{self, Progress};
-use super::purposes::note_older_ruleset;
-use super::watch::{WatchArgs, Watched};
-use crate::audit::{AuditRun, Pods, Shard, find_saved_installed, measure_saved_nodes, try_fixes};
+use super::failure::CliError;
+use super::installed::warn_of_ineffective_mode_labels;
+use super::progress::{self, ProgressGuard};
+use super::purposes::warn_that_purposes_need_newer_ruleset;
+use super::watch::{ContinuousAuditConfig, WatchArgs};
+use crate::audit::{
+    AuditRun, RedisPodIndex, Shard, dry_run_fixes, find_webhook_settings_in_dump, measure_node_memory_in_dump,
+};
 use crate::kubernetes::{Kind, quote_for_shell};
 use crate::manifests::{ManifestSet, Unseen, name_unjudged};
 use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
-use crate::report::{Commands, RunReport};
+use crate::report::{RunReport, SuggestedCommandBuilder};
 use crate::rules;
 
 /// The arguments.
@@ -83,91 +87,96 @@ pub(crate) struct Audit {
 
 impl Audit {
     /// Audits the workloads, prints the report, and returns the exit code for its findings.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let outputs = self.outputs.resolve()?;
-        self.running.addresses()?;
-        let names = self.parse_names()?;
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
+        let outputs = self.outputs.validate_into_outputs()?;
+        self.running.parse_server_addresses()?;
+        let names = self.parse_workload_names()?;
         if self.watch.watch {
-            return self.keep_watching(self.policies.load()?);
+            return self.run_continuous_audit(self.policies.load_policies()?);
         }
-        let policies = self.settings.load(&self.policies)?;
-        let _progress = Progress::start();
+        let policies = self.settings.load_local_policies(&self.policies)?;
+        let _progress = ProgressGuard::start();
         let objects = self.read_objects()?;
-        let is_whole = objects.is_whole;
-        let hides_minor_findings = outputs.is_only_folded_text(self.threshold.failure_threshold())
+        let is_whole = objects.is_complete;
+        let hides_minor_findings = outputs.writes_only_text_without_minor_findings(self.threshold.failure_threshold())
             && self.rule.is_empty()
             && !self.server_dry_run;
         let fleet_advice = if hides_minor_findings { ShownAdvice::Urgent } else { ShownAdvice::All };
-        let mut report = self.report(objects, policies, names, fleet_advice)?;
+        let mut report = self.build_report(objects, policies, names, fleet_advice)?;
         if self.server_dry_run {
-            progress::stage("Trying fixes in a dry run");
+            progress::start_stage("Trying fixes in a dry run");
             block_on(async {
-                try_fixes(&self.cluster.connect().await?.reader, &mut report).await;
+                dry_run_fixes(&self.cluster.connect().await?.reader, &mut report).await;
                 Ok(())
             })?;
         }
-        self.threshold.record(&mut report);
+        self.threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, self.threshold.failure_threshold())?;
         if self.threshold.gate.fails_on_outage()
-            && let Some(unknown) = report.describe_unknown_sets()
+            && let Some(unknown) = report.describe_unjudged_server_sets()
         {
             print_note(format!("{unknown}; the verdict `unknown` passes --fail-on outage"));
         }
-        note_newer_ruleset(report.ruleset);
-        Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+        print_note_if_newer_ruleset_exists(report.ruleset);
+        Ok(ExitCode::from(self.threshold.exit_code_for_report(&report, is_whole)))
     }
 
     /// Runs the audit that the arguments describe.
-    fn report(
+    fn build_report(
         &self,
-        objects: LiveObjects,
+        objects: ClusterObjectsRead,
         policies: LocalPolicies,
-        names: Vec<Name>,
+        names: Vec<AuditedWorkloadName>,
         fleet_advice: ShownAdvice,
-    ) -> Result<RunReport, Failure> {
-        let LiveObjects { set, unread, is_complete: is_whole, nodes, namespace, pods, installed, session } = objects;
+    ) -> Result<RunReport, CliError> {
+        let ClusterObjectsRead { set, unread, is_complete: is_whole, nodes, namespace, pods, installed, session } =
+            objects;
         let installed = installed.as_ref();
-        let (policies, mut settings) = policies.beside(installed, &set);
+        let (policies, mut settings) = policies.merge_with_cluster_settings(installed, &set);
         let reach = WebhookNamespaceSelectors::from_webhook_configurations(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
-        let enforced = self.policies_to_forecast(&policies, installed, &set)?;
-        if !self.policies.are_files() {
-            note_lowering(&set, &enforced.installation_defaults());
+        let enforced = self.policies_for_enforce_mode_forecast(&policies, installed, &set)?;
+        if !self.policies.has_policy_files() {
+            warn_if_policies_weaken_defaults(&set, &enforced.installation_defaults());
         }
-        note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
-        let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
-        let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
+        warn_of_ineffective_mode_labels(&enforced, &reach, installed, |name| {
+            self.audits_namespace(name, namespace.as_deref())
+        });
+        let lists_modes =
+            is_whole && self.has_no_workload_or_rule_filter() && (installed.is_some() || self.all_namespaces);
+        let now =
+            if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.latest_container_start_or_exit() };
         let run = AuditRun {
             policies: &policies,
-            enforced: &enforced,
+            forecast_policies: &enforced,
             installed,
-            lists_modes,
-            is_one_batch: !names.is_empty() || self.running.is_wanted(),
+            lists_namespace_modes: lists_modes,
+            is_one_batch: !names.is_empty() || self.running.should_query_servers(),
             reads_logs: self.logs,
-            fleet_advice,
+            advice_for_large_batches: fleet_advice,
             reach: &reach,
             nodes,
             pods,
             session,
             now,
         };
-        let selection = self.select(names, namespace.as_ref());
+        let selection = self.build_selection(names, namespace.as_ref());
         let unread_redis = set.unread_redis;
-        progress::stage("Checking workloads");
-        let (mut report, histories) = run.report(set, &selection)?;
-        if report.has_idle_purpose {
-            note_older_ruleset();
+        progress::start_stage("Checking workloads");
+        let (mut report, histories) = run.run_and_build_report(set, &selection)?;
+        if report.has_ignored_purpose {
+            warn_that_purposes_need_newer_ruleset();
         }
-        selection.narrow(&mut report);
-        selection.note_labelled_namespaces(&policies);
+        selection.remove_unselected_from_report(&mut report);
+        selection.print_hint_if_selector_matches_namespaces(&policies);
         // With a single namespace no note is needed, because the summary names that namespace.
         if namespace.is_none() {
-            selection.note_absent_namespaces(&policies, &report);
+            selection.warn_of_unknown_namespaces(&policies, &report);
         }
         // Without the webhook's real `writeTo` setting, every plan annotation would wrongly seem to be lost.
-        if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
+        if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.has_policy_files() {
             report.side_effects.clear();
         }
-        report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
+        report.cluster = if self.reads_cluster() { self.cluster.cluster_name() } else { None };
         report.selection = self.describe_selection(namespace.as_deref());
         report.namespace = namespace;
         let (used, forecast) = (policies.installation_defaults(), enforced.installation_defaults());
@@ -175,8 +184,8 @@ impl Audit {
             settings.forecast_options = Some(forecast.format_as_cli_flags());
         }
         report.settings = Some(settings);
-        report.add_unread(&unread, unread_redis);
-        report.triage(histories, self.rule.clone(), &self.repeat_options());
+        report.add_unreadable_inputs(&unread, unread_redis);
+        report.sort_by_risk_and_choose_next_steps(histories, self.rule.clone(), &self.options_for_suggested_commands());
         Ok(report)
     }
 
@@ -206,7 +215,11 @@ impl Audit {
 
     /// Builds the selection of workloads to audit. `only_namespace` is set if a single namespace was read from a
     /// cluster.
-    fn select<'a>(&'a self, names: Vec<Name<'a>>, only_namespace: Option<&'a String>) -> AuditSelection<'a> {
+    fn build_selection<'a>(
+        &'a self,
+        names: Vec<AuditedWorkloadName<'a>>,
+        only_namespace: Option<&'a String>,
+    ) -> AuditSelection<'a> {
         AuditSelection {
             names,
             namespaces: self.named_namespaces(),
@@ -225,80 +238,82 @@ impl Audit {
 
     /// Returns the policies that the webhook would apply in `enforce` mode. They use the installed settings, except
     /// those that a flag overrides.
-    fn policies_to_forecast(
+    fn policies_for_enforce_mode_forecast(
         &self,
         audit_policies: &Policies,
         installed: Option<&InstalledWebhookSettings>,
         set: &ManifestSet,
-    ) -> Result<Policies, Failure> {
+    ) -> Result<Policies, CliError> {
         let mut defaults = match installed {
-            Some(installed) if !self.policies.are_files() => self.policies.over(installed.defaults.clone()),
+            Some(installed) if !self.policies.has_policy_files() => {
+                self.policies.override_defaults(installed.defaults.clone())
+            }
             _ => return Ok(audit_policies.clone().capped(Mode::Enforce)),
         };
         if self.settings.given.contains("profile") {
             defaults.profile = audit_policies.installation_defaults().profile;
         }
         let profile =
-            Policies::from_installation_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
-        let (policies, _refused) = profile.of_objects(policy_objects(set));
+            Policies::from_installation_defaults(&defaults).map_err(|error| CliError::Run(error.to_string()))?;
+        let (policies, _refused) = profile.of_objects(list_policy_and_exception_objects(set));
         Ok(policies.with_namespaces(set.namespaces()).at(Timestamp::now()))
     }
 
     /// Returns true if `namespace` is audited. `only_namespace` is set if a single namespace was read from a cluster.
-    fn covers(&self, namespace: &str, only_namespace: Option<&str>) -> bool {
+    fn audits_namespace(&self, namespace: &str, only_namespace: Option<&str>) -> bool {
         let named = self.named_namespaces();
         let is_chosen = match only_namespace {
             Some(only_namespace) => only_namespace == namespace,
             None => named.is_empty() || named.iter().any(|name| name == namespace),
         };
-        is_chosen && self.shard.is_none_or(|shard| shard.holds(namespace))
+        is_chosen && self.shard.is_none_or(|shard| shard.contains_namespace(namespace))
     }
 
-    fn reads_whole_namespaces(&self) -> bool {
+    fn has_no_workload_or_rule_filter(&self) -> bool {
         self.names.is_empty() && self.selector.is_empty() && self.rule.is_empty()
     }
 
-    fn parse_names(&self) -> Result<Vec<Name<'_>>, Failure> {
+    fn parse_workload_names(&self) -> Result<Vec<AuditedWorkloadName<'_>>, CliError> {
         // `--from-dump` consumes all following arguments, so a workload's name after it is mistaken for a path.
         for path in self.from_dump.iter().skip(1).filter(|path| !path.exists()) {
             let argument = path.to_string_lossy();
             if path.extension().is_none() && WorkloadName::parse(&argument).is_ok() {
-                return Err(Failure::Usage(format!("{argument} is no file; name a workload before --from-dump")));
+                return Err(CliError::Usage(format!("{argument} is no file; name a workload before --from-dump")));
             }
         }
-        self.names.iter().map(|name| Name::parse(name)).collect()
+        self.names.iter().map(|name| AuditedWorkloadName::parse(name)).collect()
     }
 
-    fn keep_watching(&self, policies: Policies) -> Result<ExitCode, Failure> {
+    fn run_continuous_audit(&self, policies: Policies) -> Result<ExitCode, CliError> {
         if self.named_namespaces().len() > 1 {
-            return Err(Failure::Usage("--watch takes one namespace, or -A for all".to_owned()));
+            return Err(CliError::Usage("--watch takes one namespace, or -A for all".to_owned()));
         }
-        let watched = Watched {
+        let watched = ContinuousAuditConfig {
             namespace: self.namespace.first().cloned(),
             all_namespaces: self.all_namespaces,
             policies,
-            follows_cluster: !self.policies.are_files(),
-            live: self.running.for_watch()?,
+            follows_cluster: !self.policies.has_policy_files(),
+            live: self.running.query_settings_for_watch()?,
         };
         self.watch.run(&self.cluster, watched)
     }
 
     /// Returns the options that suggested commands need to read the same cluster or dump with the same policies.
-    fn repeat_options(&self) -> Commands {
+    fn options_for_suggested_commands(&self) -> SuggestedCommandBuilder {
         let paths: Vec<String> =
             self.from_dump.iter().map(|path| quote_for_shell(&path.display().to_string())).collect();
-        let running = self.running.repeat();
+        let running = self.running.login_options_for_suggested_commands();
         let source = match paths.as_slice() {
-            [] if self.running.forwards() => format!(" --live{}", running.login),
+            [] if self.running.uses_port_forwards() => format!(" --live{}", running.login_options),
             [] => String::new(),
             paths => format!(" --from-dump {}", paths.join(" ")),
         };
-        Commands {
-            cluster: self.cluster.repeat(),
-            source,
-            policies: self.policies.repeat_given(&self.settings.given),
-            names_namespaces: !self.named_namespaces().is_empty(),
-            offers_logs: !self.logs && self.from_dump.is_empty(),
+        SuggestedCommandBuilder {
+            cluster_options: self.cluster.format_as_cli_options(),
+            source_options: source,
+            policy_options: self.policies.format_as_cli_options_with_file_overrides(&self.settings.given),
+            has_namespace_filter: !self.named_namespaces().is_empty(),
+            should_suggest_logs: !self.logs && self.from_dump.is_empty(),
             ..running
         }
     }
@@ -308,21 +323,21 @@ impl Audit {
     fn reads_cluster(&self) -> bool {
         let names_objects =
             self.all_namespaces || !self.namespace.is_empty() || !self.selector.is_empty() || !self.names.is_empty();
-        self.from_dump.is_empty() && (names_objects || !self.running.are_standalone())
+        self.from_dump.is_empty() && (names_objects || !self.running.queries_only_addresses_without_workload())
     }
 
-    fn read_objects(&self) -> Result<LiveObjects, Failure> {
+    fn read_objects(&self) -> Result<ClusterObjectsRead, CliError> {
         match &self.from_dump {
             dump if !dump.is_empty() => Ok(self.read_dump()),
             _ if !self.reads_cluster() => {
                 let set = ManifestSet::of_cluster(Vec::new(), 0, Unseen::default());
-                Ok(LiveObjects {
+                Ok(ClusterObjectsRead {
                     set,
                     unread: Vec::new(),
-                    is_whole: true,
+                    is_complete: true,
                     nodes: None,
                     namespace: None,
-                    pods: Pods::default(),
+                    pods: RedisPodIndex::default(),
                     installed: None,
                     session: None,
                 })
@@ -331,30 +346,31 @@ impl Audit {
         }
     }
 
-    fn read_cluster(&self) -> Result<LiveObjects, Failure> {
-        let scope = LiveScope {
+    fn read_cluster(&self) -> Result<ClusterObjectsRead, CliError> {
+        let scope = ClusterWorkloadScope {
             namespaces: self.namespace.clone(),
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        let objects = LiveObjects::read(&self.cluster, scope)?;
+        let objects = ClusterObjectsRead::read_from_cluster(&self.cluster, scope)?;
         print_diagnostics(&name_unjudged(&objects.set.unjudged));
         Ok(objects)
     }
 
-    fn read_dump(&self) -> LiveObjects {
-        progress::stage("Reading the dump");
+    fn read_dump(&self) -> ClusterObjectsRead {
+        progress::start_stage("Reading the dump");
         let set = ManifestSet::read(&self.from_dump, None).into_saved();
         print_diagnostics(&name_unjudged(&set.unjudged));
         print_diagnostics(&set.notes);
         print_diagnostics(&set.diagnostics);
         // Node memory needs all Pods. Only the user knows whether the dump has them all, and confirms that with `-A`.
-        let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };
-        let pods = Pods::of_saved(&set);
-        let installed = find_saved_installed(&set);
-        LiveObjects {
+        let nodes =
+            if self.all_namespaces && self.selector.is_empty() { measure_node_memory_in_dump(&set) } else { None };
+        let pods = RedisPodIndex::from_cluster_dump(&set);
+        let installed = find_webhook_settings_in_dump(&set);
+        ClusterObjectsRead {
             unread: set.diagnostics.clone(),
-            is_whole: !set.absent,
+            is_complete: !set.absent,
             nodes,
             namespace: None,
             pods,

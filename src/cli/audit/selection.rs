@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::core::SelectorExt as _;
 
-use crate::audit::{AuditCommand, Queried, Shard, parse_selector};
+use crate::audit::{AuditCommand, LiveQueryResults, Shard, parse_selector};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::diagnostics::{print_diagnostics, print_note};
 use crate::cli::args::running::RunningArgs;
 use crate::cli::args::workload::WorkloadName;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cli::progress::{self};
 use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
@@ -18,7 +18,7 @@ use crate::report::RunReport;
 use crate::yaml::Diagnostic;
 
 pub(super) struct AuditSelection<'a> {
-    pub(super) names: Vec<Name<'a>>,
+    pub(super) names: Vec<AuditedWorkloadName<'a>>,
     /// The namespaces of `-n`, unless `-A` overrides them.
     pub(super) namespaces: &'a [String],
     /// The namespaces that the error message lists if a named workload is not found.
@@ -32,7 +32,7 @@ pub(super) struct AuditSelection<'a> {
 
 impl AuditSelection<'_> {
     /// Removes the parts of `report` that concern workloads outside the selection.
-    pub(super) fn narrow(&self, report: &mut RunReport) {
+    pub(super) fn remove_unselected_from_report(&self, report: &mut RunReport) {
         report.exceptions.retain(|exception| self.is_in_shard(&exception.finding().workload));
         if !self.names.is_empty() {
             let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|checked| &checked.workload.object).collect();
@@ -45,7 +45,7 @@ impl AuditSelection<'_> {
     }
 
     /// Prints a hint if the `-l` selector matches namespaces, since `-l` selects only by the labels of workloads.
-    pub(super) fn note_labelled_namespaces(&self, policies: &Policies) {
+    pub(super) fn print_hint_if_selector_matches_namespaces(&self, policies: &Policies) {
         let Ok(selector) = parse_selector(self.selector) else { return };
         let labelled = policies.namespaces().iter().filter(|(_, labels)| selector.matches(labels));
         let labelled = labelled.filter(|(name, _)| self.namespaces.is_empty() || self.namespaces.contains(name));
@@ -59,7 +59,7 @@ impl AuditSelection<'_> {
     }
 
     /// Prints a note for each `-n` namespace that has no audited workload and is not known to exist.
-    pub(super) fn note_absent_namespaces(&self, policies: &Policies, report: &RunReport) {
+    pub(super) fn warn_of_unknown_namespaces(&self, policies: &Policies, report: &RunReport) {
         for name in self.namespaces.iter().filter(|name| !policies.namespaces().contains_key(*name)) {
             if !report.workloads.iter().any(|checked| checked.workload.object.namespace == *name) {
                 print_note(format!("no workload was audited in namespace {name}; check its name"));
@@ -68,49 +68,49 @@ impl AuditSelection<'_> {
     }
 
     fn is_in_shard(&self, workload: &ObjectRef) -> bool {
-        self.shard.is_none_or(|shard| shard.holds(&workload.namespace))
+        self.shard.is_none_or(|shard| shard.contains_namespace(&workload.namespace))
     }
 }
 
 impl AuditCommand for AuditSelection<'_> {
-    type Error = Failure;
+    type Error = CliError;
 
-    fn select(&self, workloads: &mut Vec<ManifestWorkload>) -> Result<(), Failure> {
+    fn retain_selected_workloads(&self, workloads: &mut Vec<ManifestWorkload>) -> Result<(), CliError> {
         if !self.namespaces.is_empty() {
             workloads.retain(|workload| self.namespaces.contains(&workload.workload.object.namespace));
         }
         if self.cluster.is_none() {
-            let selector = parse_selector(self.selector).map_err(|error| Failure::Usage(error.to_string()))?;
+            let selector = parse_selector(self.selector).map_err(|error| CliError::Usage(error.to_string()))?;
             workloads.retain(|workload| selector.matches(&workload.labels()));
         }
         workloads.retain(|workload| self.is_in_shard(&workload.workload.object));
-        keep_named(workloads, &self.names, self.searched)
+        retain_named_workloads(workloads, &self.names, self.searched)
     }
 
-    fn query(&self, workloads: &mut [ManifestWorkload]) -> Result<Queried, Failure> {
-        if !self.running.is_wanted() {
-            return Ok(Queried::default());
+    fn query_running_servers(&self, workloads: &mut [ManifestWorkload]) -> Result<LiveQueryResults, CliError> {
+        if !self.running.should_query_servers() {
+            return Ok(LiveQueryResults::default());
         }
-        progress::stage("Querying servers");
-        let queried = self.running.ask(self.cluster, workloads)?;
-        progress::stage("Checking workloads");
+        progress::start_stage("Querying servers");
+        let queried = self.running.query_running_servers(self.cluster, workloads)?;
+        progress::start_stage("Checking workloads");
         Ok(queried)
     }
 
-    fn print(&self, notes: &[Diagnostic]) {
+    fn print_diagnostics(&self, notes: &[Diagnostic]) {
         print_diagnostics(notes);
     }
 }
 
 /// A `[KIND/]NAME` argument that selects workloads to audit.
-pub(super) struct Name<'a> {
+pub(super) struct AuditedWorkloadName<'a> {
     text: &'a str,
     /// The parsed `KIND/NAME`; `None` for a name without a kind.
     with_kind: Option<WorkloadName>,
 }
 
-impl<'a> Name<'a> {
-    pub(super) fn parse(text: &'a str) -> Result<Self, Failure> {
+impl<'a> AuditedWorkloadName<'a> {
+    pub(super) fn parse(text: &'a str) -> Result<Self, CliError> {
         Ok(Self { text, with_kind: text.contains('/').then(|| WorkloadName::parse(text)).transpose()? })
     }
 
@@ -123,17 +123,17 @@ impl<'a> Name<'a> {
 
 /// Keeps only the workloads that `names` select, if any names are given. A name that matches nothing is an error, so
 /// that it doesn't pass as a clean audit.
-fn keep_named(
+fn retain_named_workloads(
     workloads: &mut Vec<ManifestWorkload>,
-    names: &[Name],
+    names: &[AuditedWorkloadName],
     searched_namespaces: &[String],
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     if let Some(name) = names.iter().find(|name| !workloads.iter().any(|workload| name.matches(workload))) {
         let place = match searched_namespaces {
             [] => String::new(),
             _ => format!(" in namespace {}; `-A` looks in all", searched_namespaces.join(" or ")),
         };
-        return Err(Failure::Usage(to_printable_line(&format!("there is no Redis workload {}{place}", name.text))));
+        return Err(CliError::Usage(to_printable_line(&format!("there is no Redis workload {}{place}", name.text))));
     }
     if !names.is_empty() {
         // Naming one component keeps all components of its custom resource, because they are judged together.

@@ -10,13 +10,15 @@ use crate::purpose::PurposeSource;
 
 /// Returns `policies` with the purposes from the plimsoll.toml of `checkout`, or of the working tree if `checkout` is
 /// `None`.
-pub(super) fn with_own_purposes(
+pub(super) fn with_purposes_declared_in_checkout(
     policies: &Policies,
     settings: &Settings,
     checkout: Option<&BaseCheckout>,
     paths: &[PathBuf],
 ) -> Policies {
-    let Some(mut declarations) = settings.read_purposes_of(checkout, paths) else { return policies.clone() };
+    let Some(mut declarations) = settings.read_purposes_declared_in_checkout(checkout, paths) else {
+        return policies.clone();
+    };
     if let Some(checkout) = checkout {
         for path in declarations.iter_mut().flat_map(|declaration| &mut declaration.paths) {
             *path = checkout.redirect(path);

@@ -8,62 +8,63 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 
 /// A git commit, with the temporary folder into which its files are written.
-pub(super) struct Revision {
+pub(super) struct GitRevision {
     repository: PathBuf,
     commit: String,
-    scratch: TempDir,
+    temp_dir: TempDir,
 }
 
-impl Revision {
+impl GitRevision {
     /// Resolves a revision's name to a commit. A branch resolves to its merge base with `HEAD`.
-    pub(super) fn find(repository: &Path, name: &str) -> Result<Self, Failure> {
-        ask_git(repository, &["rev-parse", "--git-dir"])
-            .map_err(|reason| Failure::Run(format!("--before: {reason}")))?;
+    pub(super) fn resolve_name(repository: &Path, name: &str) -> Result<Self, CliError> {
+        run_git_with_arguments(repository, &["rev-parse", "--git-dir"])
+            .map_err(|reason| CliError::Run(format!("--before: {reason}")))?;
         // `origin/NAME` is tried too, because a CI checkout has no local branch for the base.
         let names = [name.to_owned(), format!("origin/{name}")];
         let Some((known, mut commit)) = names.iter().find_map(|name| Some((name, find_commit(repository, name)?)))
         else {
-            return Err(explain_missing(repository, name, "is no file, folder or git revision"));
+            return Err(to_missing_revision_failure(repository, name, "is no file, folder or git revision"));
         };
-        let full_name = ask_git(repository, &["rev-parse", "--symbolic-full-name", known]).unwrap_or_default();
+        let full_name =
+            run_git_with_arguments(repository, &["rev-parse", "--symbolic-full-name", known]).unwrap_or_default();
         if full_name.starts_with("refs/heads/") || full_name.starts_with("refs/remotes/") {
-            let base = ask_git(repository, &["merge-base", &commit, "HEAD"]);
-            commit = base.map_err(|_| explain_missing(repository, name, "shares no commit with HEAD"))?;
+            let base = run_git_with_arguments(repository, &["merge-base", &commit, "HEAD"]);
+            commit = base.map_err(|_| to_missing_revision_failure(repository, name, "shares no commit with HEAD"))?;
         }
-        let scratch =
-            make_scratch().map_err(|error| Failure::Run(format!("--before: no temporary folder: {error}")))?;
-        Ok(Self { repository: repository.to_owned(), commit, scratch })
+        let scratch = create_private_temp_dir()
+            .map_err(|error| CliError::Run(format!("--before: no temporary folder: {error}")))?;
+        Ok(Self { repository: repository.to_owned(), commit, temp_dir: scratch })
     }
 
-    pub(super) fn folder(&self) -> PathBuf {
-        self.scratch.path().join("files")
+    pub(super) fn checkout_folder(&self) -> PathBuf {
+        self.temp_dir.path().join("files")
     }
 
     /// Maps each file that git reports as renamed since the commit to its former path.
-    pub(super) fn list_former_names(&self) -> BTreeMap<PathBuf, PathBuf> {
+    pub(super) fn map_renamed_files_to_former_paths(&self) -> BTreeMap<PathBuf, PathBuf> {
         let arguments = ["diff-index", "-z", "--name-status", "--find-renames=30%", "--diff-filter=R", &self.commit];
-        let listed = ask_git(&self.repository, &arguments).unwrap_or_default();
+        let listed = run_git_with_arguments(&self.repository, &arguments).unwrap_or_default();
         let fields: Vec<&str> = listed.split('\0').collect();
         fields.as_chunks().0.iter().map(|[_, former, name]| (PathBuf::from(name), PathBuf::from(former))).collect()
     }
 
     /// Writes the commit's files into the temporary folder. For a sparse checkout, only the working tree's part is
     /// written.
-    pub(super) fn write_files(&self) -> Result<(), Failure> {
+    pub(super) fn check_out_into_temp_dir(&self) -> Result<(), CliError> {
         let failed = |reason: String| {
-            Failure::Run(format!("--before: commit {} can't be read, so nothing is compared: {reason}", self.commit))
+            CliError::Run(format!("--before: commit {} can't be read, so nothing is compared: {reason}", self.commit))
         };
-        let mut command = git(&self.repository);
-        command.env("GIT_INDEX_FILE", self.scratch.path().join("index")).env("GIT_LFS_SKIP_SMUDGE", "1");
-        command.arg("--work-tree").arg(self.folder());
+        let mut command = new_git_command(&self.repository);
+        command.env("GIT_INDEX_FILE", self.temp_dir.path().join("index")).env("GIT_LFS_SKIP_SMUDGE", "1");
+        command.arg("--work-tree").arg(self.checkout_folder());
         command.args(["read-tree", "-u", "--reset", "--no-recurse-submodules", &self.commit]);
-        run(&mut command).map_err(failed)?;
+        run_and_capture_stdout(&mut command).map_err(failed)?;
         // An empty `.git` marks the folder as a repository's root, which no link or path in these files may leave.
-        fs::create_dir(self.folder().join(".git")).map_err(|error| failed(error.to_string()))
+        fs::create_dir(self.checkout_folder().join(".git")).map_err(|error| failed(error.to_string()))
     }
 }
 
@@ -71,45 +72,46 @@ pub(super) fn find_commit(repository: &Path, revision_name: &str) -> Option<Stri
     if revision_name.starts_with('-') {
         return None;
     }
-    ask_git(repository, &["rev-parse", "--verify", "--quiet", &format!("{revision_name}^{{commit}}")]).ok()
+    run_git_with_arguments(repository, &["rev-parse", "--verify", "--quiet", &format!("{revision_name}^{{commit}}")])
+        .ok()
 }
 
 /// Rejects the values that a CI variable has if there is no earlier revision: empty, `origin/`, or an all-zero commit.
-pub(super) fn refuse_empty(revision_name: &str) -> Result<(), Failure> {
+pub(super) fn reject_empty_revision(revision_name: &str) -> Result<(), CliError> {
     let is_null_commit = revision_name.len() >= 40 && revision_name.bytes().all(|digit| digit == b'0');
     if !matches!(revision_name, "" | "origin/") && !is_null_commit {
         return Ok(());
     }
-    let advice = if is_in_gitlab() {
+    let advice = if is_running_in_gitlab_ci() {
         "GitLab sets CI_MERGE_REQUEST_* only in merge request pipelines, so give the job the rule \
          `if: $CI_PIPELINE_SOURCE == \"merge_request_event\"`, or pass \"$CI_DEFAULT_BRANCH\""
     } else {
         "name a branch, a commit, a folder or a file"
     };
-    Err(Failure::Usage(format!("--before: the revision is empty; {advice}")))
+    Err(CliError::Usage(format!("--before: the revision is empty; {advice}")))
 }
 
-fn is_in_gitlab() -> bool {
+fn is_running_in_gitlab_ci() -> bool {
     std::env::var_os("GITLAB_CI").is_some()
 }
 
-fn explain_missing(repository: &Path, revision_name: &str, problem: &str) -> Failure {
+fn to_missing_revision_failure(repository: &Path, revision_name: &str, problem: &str) -> CliError {
     let start = format!("--before: {} {problem}", quote_for_shell(revision_name));
-    if ask_git(repository, &["rev-parse", "--is-shallow-repository"]).as_deref() == Ok("true") {
-        let setting = if is_in_gitlab() {
+    if run_git_with_arguments(repository, &["rev-parse", "--is-shallow-repository"]).as_deref() == Ok("true") {
+        let setting = if is_running_in_gitlab_ci() {
             "set the job's variable `GIT_DEPTH: 0` and fetch that branch"
         } else {
             "give actions/checkout `fetch-depth: 0`"
         };
-        return Failure::Usage(format!(
+        return CliError::Usage(format!(
             "{start} in this shallow clone; run `git fetch --unshallow origin '+refs/heads/*:refs/remotes/origin/*'`, \
              or {setting}"
         ));
     }
-    Failure::Usage(format!("{start}; check the name, or run `git fetch`"))
+    CliError::Usage(format!("{start}; check the name, or run `git fetch`"))
 }
 
-fn make_scratch() -> io::Result<TempDir> {
+fn create_private_temp_dir() -> io::Result<TempDir> {
     let scratch = tempfile::Builder::new().prefix("plimsoll-before-").tempdir()?;
     #[cfg(unix)]
     fs::set_permissions(&scratch, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
@@ -118,7 +120,7 @@ fn make_scratch() -> io::Result<TempDir> {
 }
 
 /// Returns a git command that runs no hooks and writes nothing into the repository.
-fn git(repository: &Path) -> Command {
+fn new_git_command(repository: &Path) -> Command {
     let mut command = Command::new("git");
     command.arg("-C").arg(repository).stdin(Stdio::null()).env("GIT_TERMINAL_PROMPT", "0");
     for setting in ["core.hooksPath=/dev/null", "core.fsmonitor=", "core.splitIndex=false"] {
@@ -127,12 +129,12 @@ fn git(repository: &Path) -> Command {
     command
 }
 
-fn ask_git(repository: &Path, arguments: &[&str]) -> Result<String, String> {
-    run(git(repository).args(arguments))
+fn run_git_with_arguments(repository: &Path, arguments: &[&str]) -> Result<String, String> {
+    run_and_capture_stdout(new_git_command(repository).args(arguments))
 }
 
 /// Runs a git command and returns its trimmed output. On failure, returns the first line of its standard error.
-fn run(command: &mut Command) -> Result<String, String> {
+fn run_and_capture_stdout(command: &mut Command) -> Result<String, String> {
     let output =
         command.output().map_err(|error| format!("git can't be started: {error}; install it, or name a folder"))?;
     if !output.status.success() {

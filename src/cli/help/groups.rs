@@ -43,12 +43,12 @@ const HEADINGS: [(&str, &[&str]); 7] = [
 ];
 
 /// Assigns help headings to the options of `command` and of all its subcommands.
-pub(in crate::cli) fn group_options(command: Command) -> Command {
-    let command = command.mut_subcommands(group_options);
-    if command.get_arguments().count() > MAX_UNGROUPED { command.mut_args(add_heading) } else { command }
+pub(in crate::cli) fn group_options_under_headings(command: Command) -> Command {
+    let command = command.mut_subcommands(group_options_under_headings);
+    if command.get_arguments().count() > MAX_UNGROUPED { command.mut_args(assign_help_heading) } else { command }
 }
 
-fn add_heading(argument: Arg) -> Arg {
+fn assign_help_heading(argument: Arg) -> Arg {
     let name = argument.get_long().unwrap_or_default();
     match HEADINGS.iter().find(|(_, names)| names.contains(&name)) {
         Some((heading, _)) => argument.help_heading(*heading),

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use clap::error::ErrorKind;
 use clap::{Command, Parser};
 
-pub(super) use self::groups::group_options;
+pub(super) use self::groups::group_options_under_headings;
 
 /// Parses the arguments, or exits with the help or an error. The help is laid out only if it is shown, to save time.
 pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
@@ -19,10 +19,12 @@ pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
     };
     let program: Command = match error.kind() {
         ErrorKind::DisplayHelp if !arguments.iter().any(|argument| argument == "-h") => {
-            commands::list_all(group_options(P::command()))
+            commands::list_all_commands_in_help(group_options_under_headings(P::command()))
         }
         ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-            commands::list_common(P::command().mut_subcommands(|command| short::shorten(command, "")))
+            commands::list_common_commands_in_help(
+                P::command().mut_subcommands(|command| short::limit_short_help_to_common_options(command, "")),
+            )
         }
         _ => error.exit(),
     };

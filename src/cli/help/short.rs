@@ -3,26 +3,26 @@
 use clap::{Arg, Command};
 
 /// The long name of an option, and its one-line help.
-type Line = (&'static str, &'static str);
+type OptionHelp = (&'static str, &'static str);
 
-const PROFILE: Line = ("profile", "baseline, bounded, production, resilient, cache");
-const RULESET: Line = ("ruleset", "The version of the rules, such as 0.7");
-const VALUES: Line = ("values", "A values file for Helm charts");
-const DOWNLOAD: Line = ("allow-download", "Download remote charts and bases");
-const NAMESPACE: Line = ("namespace", "The namespace to read");
-const TARGET_NAMESPACE: Line = ("namespace", "The namespace to install into");
-const ALL_NAMESPACES: Line = ("all-namespaces", "Read all namespaces");
-const ALL_MARKED: Line = ("all-namespaces", "All workloads that hold Plimsoll's values");
-const CONTEXT: Line = ("context", "The context of the kubeconfig");
-const FORMATS: Line = ("output", "text, json, sarif, markdown, html and others");
-const TEXT_OR_JSON: Line = ("output", "text or json");
-const DETAILS: Line = ("details", "Show more of each finding");
-const THRESHOLD: Line = ("threshold", "The lowest severity that fails the run");
-const MODE: Line = ("mode", "observe, warn or enforce");
-const IMAGE: Line = ("image", "The image as your registry has it");
-const FILE: Line = ("file", "Read files instead of the cluster");
+const PROFILE: OptionHelp = ("profile", "baseline, bounded, production, resilient, cache");
+const RULESET: OptionHelp = ("ruleset", "The version of the rules, such as 0.7");
+const VALUES: OptionHelp = ("values", "A values file for Helm charts");
+const DOWNLOAD: OptionHelp = ("allow-download", "Download remote charts and bases");
+const NAMESPACE: OptionHelp = ("namespace", "The namespace to read");
+const TARGET_NAMESPACE: OptionHelp = ("namespace", "The namespace to install into");
+const ALL_NAMESPACES: OptionHelp = ("all-namespaces", "Read all namespaces");
+const ALL_MARKED: OptionHelp = ("all-namespaces", "All workloads that hold Plimsoll's values");
+const CONTEXT: OptionHelp = ("context", "The context of the kubeconfig");
+const FORMATS: OptionHelp = ("output", "text, json, sarif, markdown, html and others");
+const TEXT_OR_JSON: OptionHelp = ("output", "text or json");
+const DETAILS: OptionHelp = ("details", "Show more of each finding");
+const THRESHOLD: OptionHelp = ("threshold", "The lowest severity that fails the run");
+const MODE: OptionHelp = ("mode", "observe, warn or enforce");
+const IMAGE: OptionHelp = ("image", "The image as your registry has it");
+const FILE: OptionHelp = ("file", "Read files instead of the cluster");
 
-const COMMON_OPTIONS: &[(&str, &[Line])] = &[
+const COMMON_OPTIONS: &[(&str, &[OptionHelp])] = &[
     (
         "init",
         &[
@@ -176,10 +176,10 @@ const COMMON_OPTIONS: &[(&str, &[Line])] = &[
 
 /// Hides all but the common options from the `-h` output of `command` and its subcommands. `parent_path` contains the
 /// names of the enclosing subcommands, and is empty for a top-level subcommand.
-pub(super) fn shorten(command: Command, parent_path: &str) -> Command {
+pub(super) fn limit_short_help_to_common_options(command: Command, parent_path: &str) -> Command {
     let path = format!("{parent_path} {}", command.get_name());
     let path = path.trim_start();
-    let command = command.mut_subcommands(|subcommand| shorten(subcommand, path));
+    let command = command.mut_subcommands(|subcommand| limit_short_help_to_common_options(subcommand, path));
     let Some((_, common_options)) = COMMON_OPTIONS.iter().find(|(name, _)| *name == path) else { return command };
     debug_assert!(
         common_options
@@ -187,10 +187,12 @@ pub(super) fn shorten(command: Command, parent_path: &str) -> Command {
             .all(|(name, _)| command.get_arguments().any(|argument| argument.get_long() == Some(name))),
         "`{path}` lacks one of its common options"
     );
-    command.mut_args(|argument| shorten_option(argument, common_options)).after_help("`--help` lists all options.")
+    command
+        .mut_args(|argument| shorten_or_hide_option_help(argument, common_options))
+        .after_help("`--help` lists all options.")
 }
 
-fn shorten_option(argument: Arg, common_options: &[Line]) -> Arg {
+fn shorten_or_hide_option_help(argument: Arg, common_options: &[OptionHelp]) -> Arg {
     let Some(name) = argument.get_long() else { return argument };
     let Some((order, (_, line))) = common_options.iter().enumerate().find(|(_, (common, _))| *common == name) else {
         return argument.hide_short_help(true);

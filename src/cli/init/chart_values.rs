@@ -5,26 +5,26 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 
 use super::new_file::NewFile;
-use super::questions::say_below;
+use super::questions::print_indented;
 use super::settings_text::OFFERED_MEMORY;
-use crate::cli::args::ruleset_notes::warn_of_unknown;
+use crate::cli::args::ruleset_notes::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::manifests::{Boundary, list_sources, quote_toml, read_file};
-use crate::report::counted;
+use crate::report::format_count_with_noun;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
 const APPLICATION_KIND: &str = r#"(?m)^[^#\n]*\bkind["']?: *["']?Application(Set)?\b"#;
 
 /// Writes plimsoll-values.yaml from the settings unless the file exists, and prints advice on using it.
-pub(super) fn write(file: &NewFile, settings: &Settings, repository_root: &Path) -> Result<(), Failure> {
-    let profile = settings.file.defaults().profile;
-    warn_of_unknown(settings.file.ruleset);
+pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_root: &Path) -> Result<(), CliError> {
+    let profile = settings.file.to_webhook_defaults().profile;
+    warn_of_unknown_rulesets(settings.file.ruleset);
     // The chart accepts only known rulesets. The chart's default differs from the CLI's, so an unset ruleset is written
     // as "".
     let ruleset = settings.file.ruleset.map(|ruleset| ruleset.round_down_to_known_ruleset().to_string());
-    let application = find_argo_application(settings, repository_root);
+    let application = find_argo_application_file(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let mut images = Vec::new();
     for alias in &settings.file.images {
@@ -65,27 +65,27 @@ exceptions:
     let ruleset = ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
     let mut summary = format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}");
     if !settings.file.images.is_empty() {
-        summary = format!("{summary}, {}", counted(settings.file.images.len(), "image"));
+        summary = format!("{summary}, {}", format_count_with_noun(settings.file.images.len(), "image"));
     }
-    if !file.write(&text, &summary)? {
+    if !file.write_unless_exists(&text, &summary)? {
         return Ok(());
     }
     if let Some(application) = application {
         let name = application.strip_prefix(repository_root).unwrap_or(&application).display();
-        say_below(&format!("Fixes go into Pods, since Argo CD ({name}) takes a patched workload for drift."))?;
+        print_indented(&format!("Fixes go into Pods, since Argo CD ({name}) takes a patched workload for drift."))?;
     }
     if !settings.file.purposes.is_empty() {
-        say_below("Purposes reach the webhook as annotations: run `plimsoll fix`, and deploy its changes.")?;
+        print_indented("Purposes reach the webhook as annotations: run `plimsoll fix`, and deploy its changes.")?;
     }
     if !settings.file.ignored.is_empty() {
-        say_below("The webhook does not follow [[ignore]]; it needs exceptions (`plimsoll exception`).")?;
+        print_indented("The webhook does not follow [[ignore]]; it needs exceptions (`plimsoll exception`).")?;
     }
-    say_below("The CHART to install is the folder deploy/chart of Plimsoll's source.")
+    print_indented("The CHART to install is the folder deploy/chart of Plimsoll's source.")
 }
 
 /// Finds a file that defines an Argo CD `Application` or `ApplicationSet`. The search is textual, because many such
 /// files are templates that Plimsoll does not render.
-fn find_argo_application(settings: &Settings, repository_root: &Path) -> Option<PathBuf> {
+fn find_argo_application_file(settings: &Settings, repository_root: &Path) -> Option<PathBuf> {
     let kind = Regex::new(APPLICATION_KIND).ok()?;
     let paths = [repository_root.to_owned()];
     let mut excludes = settings.excludes.clone();

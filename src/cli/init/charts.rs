@@ -3,31 +3,35 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::questions::{Questions, say};
-use crate::cli::failure::Failure;
+use super::questions::{Prompter, print_paragraph};
+use crate::cli::failure::CliError;
 use crate::cli::output::print_bytes;
 use crate::manifests::{ChartEntry, ChartValues, UnpairedValues};
 use crate::workload::KnownChart;
 
 #[derive(Default)]
-pub(super) struct Pairing {
+pub(super) struct ChartPairing {
     pub(super) entries: Vec<ChartEntry>,
     /// The `[[chart]]` entries whose chart has not been downloaded yet.
-    pub(super) waiting: Vec<ChartEntry>,
+    pub(super) missing_charts: Vec<ChartEntry>,
     /// The shell commands that download the missing charts.
-    pub(super) commands: Vec<String>,
+    pub(super) pull_commands: Vec<String>,
 }
 
-impl Pairing {
+impl ChartPairing {
     /// Asks which chart a values file is for, and records the answer. The default is the public chart that the file's
     /// keys match, if exactly one matches.
-    pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
+    pub(super) fn pair_values_with_chart(
+        &mut self,
+        values: &UnpairedValues,
+        questions: &mut Prompter,
+    ) -> Result<(), CliError> {
         let UnpairedValues { file, charts } = values;
         let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
         let guess = if let [chart] = &charts[..] { Some(chart.name_with_repository()) } else { None };
         let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
-                say(&format!("{file} fits several charts. Get yours with one of these commands:"))?;
+                print_paragraph(&format!("{file} fits several charts. Get yours with one of these commands:"))?;
             }
             return charts
                 .iter()
@@ -35,19 +39,19 @@ impl Pairing {
         };
         match KnownChart::list_offered_by_init()
             .into_iter()
-            .find(|chart| chart.name_with_repository() == answer && !is_chart(&answer))
+            .find(|chart| chart.name_with_repository() == answer && !is_local_chart_folder(&answer))
         {
             None => self.entries.push(entry(answer)),
-            Some(chart) if is_chart(&chart.vendored_folder_path()) => {
+            Some(chart) if is_local_chart_folder(&chart.vendored_folder_path()) => {
                 self.entries.push(entry(chart.vendored_folder_path()))
             }
             Some(chart) => {
-                say(&format!(
+                print_paragraph(&format!(
                     "{file} is taken for values of {answer}. Get that chart as shown below, with the --version that you run."
                 ))?;
-                self.waiting.push(entry(chart.vendored_folder_path()));
-                if !self.commands.contains(&chart.format_helm_pull_command()) {
-                    self.commands.push(chart.format_helm_pull_command());
+                self.missing_charts.push(entry(chart.vendored_folder_path()));
+                if !self.pull_commands.contains(&chart.format_helm_pull_command()) {
+                    self.pull_commands.push(chart.format_helm_pull_command());
                 }
             }
         }
@@ -55,7 +59,7 @@ impl Pairing {
     }
 
     /// Returns the folder and the values of each paired chart, in the form that the render options use.
-    pub(super) fn to_settings(&self) -> Vec<(PathBuf, ChartValues)> {
+    pub(super) fn list_chart_folders_with_values(&self) -> Vec<(PathBuf, ChartValues)> {
         let mut charts = Vec::new();
         for ChartEntry { path, values, set, .. } in &self.entries {
             let files = values.iter().map(PathBuf::from).collect();
@@ -70,25 +74,28 @@ impl Pairing {
 fn ask_for_chart(
     values_file: &str,
     guessed_chart: Option<&str>,
-    questions: &mut Questions,
-) -> Result<Option<String>, Failure> {
+    questions: &mut Prompter,
+) -> Result<Option<String>, CliError> {
     let question = format!(
         "Which chart is {values_file} for? [{}]",
         guessed_chart.unwrap_or("a folder, or a name such as bitnami/redis")
     );
     let ids: Vec<String> =
         KnownChart::list_offered_by_init().into_iter().map(KnownChart::name_with_repository).collect();
-    while let Some(answer) = questions.read_answer(&question)? {
-        if is_chart(&answer) || ids.contains(&answer) {
+    while let Some(answer) = questions.ask_and_read_line(&question)? {
+        if is_local_chart_folder(&answer) || ids.contains(&answer) {
             return Ok(Some(answer));
         }
-        say(&format!("Type a chart's folder below this one, or one of {}, or press Enter.", ids.join(", ")))?;
+        print_paragraph(&format!(
+            "Type a chart's folder below this one, or one of {}, or press Enter.",
+            ids.join(", ")
+        ))?;
     }
     Ok(guessed_chart.map(str::to_owned))
 }
 
 /// Returns true if `folder` is the relative path of a Helm chart inside the working directory.
-fn is_chart(folder: &str) -> bool {
+fn is_local_chart_folder(folder: &str) -> bool {
     let (Ok(canonical), Ok(working_directory)) = (fs::canonicalize(folder), fs::canonicalize(".")) else {
         return false;
     };

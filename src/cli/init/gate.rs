@@ -1,18 +1,18 @@
 //! Finds the inputs whose changes `check --before` could not compare, resolves them with a `[[chart]]` entry or an
 //! exclusion, and reports the remaining inputs.
 
-use super::questions::{Questions, say, say_below};
-use super::servers::Survey;
-use crate::cli::failure::Failure;
+use super::questions::{Prompter, print_indented, print_paragraph};
+use super::servers::RepositoryScan;
+use crate::cli::failure::CliError;
 use crate::kubernetes::to_printable_line;
 use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote_toml};
 use crate::yaml::Diagnostic;
 
 /// The candidates for the `exclude` list of plimsoll.toml.
 #[derive(Default)]
-pub(super) struct Exclusions(Vec<Exclusion>);
+pub(super) struct PathExclusions(Vec<PathExclusion>);
 
-struct Exclusion {
+struct PathExclusion {
     /// The path pattern of an input, followed by the patterns of its values files.
     patterns: Vec<String>,
     reason: String,
@@ -20,19 +20,19 @@ struct Exclusion {
     is_chosen: bool,
 }
 
-impl Exclusions {
+impl PathExclusions {
     /// Chooses which inputs to exclude among those that can't be compared, and adds to `chart_entries` the entries that
     /// make charts comparable. Tests and examples are always excluded. Any other input needs the user's consent,
     /// because `check --before` would then miss changes to it that lose data.
-    pub(super) fn ask(
-        survey: &Survey,
+    pub(super) fn ask_which_to_exclude(
+        survey: &RepositoryScan,
         chart_entries: &mut Vec<ChartEntry>,
-        questions: &mut Questions,
-    ) -> Result<Self, Failure> {
-        let mut exclusions: Vec<Exclusion> = Vec::new();
+        questions: &mut Prompter,
+    ) -> Result<Self, CliError> {
+        let mut exclusions: Vec<PathExclusion> = Vec::new();
         for Gap { diagnostic, suggested_setting: settlement } in survey.project.list_gaps() {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
-            let is_asked_for = survey.unpaired.iter().any(|values| values.file == file);
+            let is_asked_for = survey.unpaired_values.iter().any(|values| values.file == file);
             let reason = to_printable_line(&Diagnostic { help: None, ..diagnostic }.to_string());
             let (patterns, is_sample) = match settlement {
                 Some(Settlement::Chart(entry)) => {
@@ -46,21 +46,21 @@ impl Exclusions {
             if exclusions.iter().all(|known| known.patterns != patterns) {
                 let input = patterns.join(" or ");
                 let question = format!("A change that reaches {input} fails as not compared. Exclude it? [yes, no]");
-                let is_chosen = is_sample || questions.ask(&question, &["yes", "no"])? == Some("yes");
-                exclusions.push(Exclusion { patterns, reason, is_chosen });
+                let is_chosen = is_sample || questions.ask_choice(&question, &["yes", "no"])? == Some("yes");
+                exclusions.push(PathExclusion { patterns, reason, is_chosen });
             }
         }
         Ok(Self(exclusions))
     }
 
-    pub(super) fn list_chosen(&self) -> Vec<String> {
+    pub(super) fn list_chosen_patterns(&self) -> Vec<String> {
         self.0.iter().filter(|exclusion| exclusion.is_chosen).flat_map(|exclusion| exclusion.patterns.clone()).collect()
     }
 
     /// Formats the `exclude` section of plimsoll.toml; `None` if there are no candidates.
-    pub(super) fn format(&self) -> Option<String> {
+    pub(super) fn format_toml_section(&self) -> Option<String> {
         let mut lines = Vec::new();
-        for Exclusion { patterns, reason, is_chosen } in &self.0 {
+        for PathExclusion { patterns, reason, is_chosen } in &self.0 {
             let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml(pattern)).collect();
             lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quoted.join(", ")));
         }
@@ -74,33 +74,33 @@ impl Exclusions {
 }
 
 /// The summary of the servers that `check --before` can't compare under the settings.
-pub(super) struct Coverage {
-    lines: Vec<String>,
+pub(super) struct ComparisonCoverage {
+    uncompared_inputs: Vec<String>,
     has_servers: bool,
 }
 
-impl Coverage {
-    pub(super) fn new(project: &Project, excluded: &Exclusions) -> Self {
+impl ComparisonCoverage {
+    pub(super) fn new(project: &Project, excluded: &PathExclusions) -> Self {
         let mut lines: Vec<String> = project.list_gaps().into_iter().map(|gap| gap.advise().to_string()).collect();
-        for Exclusion { patterns, reason, .. } in excluded.0.iter().filter(|exclusion| exclusion.is_chosen) {
+        for PathExclusion { patterns, reason, .. } in excluded.0.iter().filter(|exclusion| exclusion.is_chosen) {
             let pattern = patterns.join(" and ");
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));
         }
-        Self { lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }
+        Self { uncompared_inputs: lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }
     }
 
     /// Prints which servers `check --before` compares. `has_existing_excludes` is true if an existing plimsoll.toml
     /// excludes files, which were therefore not read.
-    pub(super) fn print(&self, has_existing_excludes: bool) -> Result<(), Failure> {
+    pub(super) fn print_uncompared_servers(&self, has_existing_excludes: bool) -> Result<(), CliError> {
         let scope = if has_existing_excludes { " outside the `exclude` of plimsoll.toml" } else { "" };
-        say("")?;
-        if !self.lines.is_empty() {
-            say(&format!("`check --before` compares every server{scope} but these:"))?;
-            self.lines.iter().try_for_each(|line| say_below(line))
+        print_paragraph("")?;
+        if !self.uncompared_inputs.is_empty() {
+            print_paragraph(&format!("`check --before` compares every server{scope} but these:"))?;
+            self.uncompared_inputs.iter().try_for_each(|line| print_indented(line))
         } else if self.has_servers {
-            say(&format!("`check --before` compares every server{scope}."))
+            print_paragraph(&format!("`check --before` compares every server{scope}."))
         } else {
-            say(&format!("`check --before` has no server to compare{scope}."))
+            print_paragraph(&format!("`check --before` has no server to compare{scope}."))
         }
     }
 }

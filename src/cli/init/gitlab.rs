@@ -5,10 +5,10 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::new_file::NewFile;
-use super::questions::say_below;
-use super::workflow::list_paths;
+use super::questions::print_indented;
+use super::workflow::format_check_path_arguments;
 use crate::cli::args::settings_file::SettingsFile;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::{array_at, text_at};
 use crate::manifests::{quote_toml, read_file};
 use crate::yaml::read_documents;
@@ -23,22 +23,22 @@ const RULES: &str = r#"  rules:
 
 /// Writes the GitLab CI job unless its file exists. `settings_folder` is the folder of plimsoll.toml, relative to the
 /// repository root.
-pub(super) fn write(
+pub(super) fn write_ci_job(
     file: &NewFile,
     settings: &SettingsFile,
     repository_root: &Path,
     settings_folder: &Path,
     allows_downloads: bool,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let is_whole = settings_folder.as_os_str().is_empty() && settings.paths.is_empty();
-    let paths = if is_whole { ".".to_owned() } else { list_paths(settings, settings_folder) };
+    let paths = if is_whole { ".".to_owned() } else { format_check_path_arguments(settings, settings_folder) };
     let command = format!("plimsoll check {paths}{}", if allows_downloads { " --allow-download" } else { "" });
     let mut job = JOB.replace("VERSION", env!("CARGO_PKG_VERSION")).replace("plimsoll check .", &command);
     let bytes = read_file(&repository_root.join(PIPELINE)).unwrap_or_default();
     let documents = read_documents(PIPELINE, &String::from_utf8_lossy(&bytes));
     // The pipeline is the last YAML document, because a header document with `spec` may precede it.
     let pipeline = documents.objects.last().map_or(&Value::Null, |document| &document.value);
-    let has_rules = has_merge_request_job(pipeline);
+    let has_rules = has_job_for_every_merge_request(pipeline);
     if has_rules {
         job = job.replacen("  variables:\n", &format!("{RULES}  variables:\n"), 1);
     }
@@ -46,22 +46,24 @@ pub(super) fn write(
     if let Some(stage) = stages.iter().find(|stage| !stage.starts_with('.') && !stages.contains(&"test")) {
         job = job.replacen("stage: test", &format!("stage: {}", quote_toml(stage)), 1);
     }
-    if file.write(&job, "checks each merge request")? {
-        say_below("In it, replace OWNER with the owner of the repository that you take Plimsoll from.")?;
-        say_below(&format!("Then add `include: [{{local: {FILE}}}]` to {PIPELINE}."))?;
-        say_below(if has_rules {
+    if file.write_unless_exists(&job, "checks each merge request")? {
+        print_indented("In it, replace OWNER with the owner of the repository that you take Plimsoll from.")?;
+        print_indented(&format!("Then add `include: [{{local: {FILE}}}]` to {PIPELINE}."))?;
+        print_indented(if has_rules {
             "It runs in your merge request pipelines, and on the default branch for Code Quality."
         } else {
             "It has no `rules`, so it runs in your branch pipelines, or in those that `workflow` allows."
         })?;
-        if !has_rules && has_some_merge_request_pipelines(pipeline) {
-            say_below(
+        if !has_rules && may_start_merge_request_pipelines(pipeline) {
+            print_indented(
                 "It can't block a merge request for which your own `rules` start a pipeline, since GitLab then checks only \
                  that one. To run it there too, give every merge request a pipeline with `workflow: rules`.",
             )?;
         }
         if !allows_downloads {
-            say_below("If a Redis comes from a remote chart, also give `plimsoll check` the option --allow-download.")?;
+            print_indented(
+                "If a Redis comes from a remote chart, also give `plimsoll check` the option --allow-download.",
+            )?;
         }
     }
     Ok(())
@@ -69,7 +71,7 @@ pub(super) fn write(
 
 /// Returns true if some job's `rules` or `only` may start a merge request pipeline. A job without `rules` does not run
 /// in such a pipeline.
-fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
+fn may_start_merge_request_pipelines(pipeline: &Value) -> bool {
     let may_start = |rule: &Value| {
         let condition = text_at(rule, "/if");
         // A GitLab rule without `if` matches in every kind of pipeline.
@@ -89,7 +91,7 @@ fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
 /// Returns true if some job's `rules` or `only` start a pipeline for every merge request. Otherwise, Plimsoll's job
 /// could be alone in a merge request pipeline, and GitLab would check only that pipeline before a merge. Returns false
 /// if `workflow: rules` is set, because a job without `rules` then runs in every pipeline.
-fn has_merge_request_job(pipeline: &Value) -> bool {
+fn has_job_for_every_merge_request(pipeline: &Value) -> bool {
     let is_for_all = |rule: &Value| {
         let condition = text_at(rule, "/if");
         ["merge_request_event", "$CI_MERGE_REQUEST_I"].iter().any(|fragment| condition.contains(fragment))

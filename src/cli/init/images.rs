@@ -1,26 +1,26 @@
 //! Private images that look like copies of public images. Plimsoll treats them as copies only if the user confirms it.
 
-use super::questions::{Questions, say, say_below};
-use crate::cli::failure::Failure;
+use super::questions::{Prompter, print_indented, print_paragraph};
+use crate::cli::failure::CliError;
 use crate::manifests::quote_toml;
 use crate::policy::ImageAlias;
 use crate::workload::split_repository_and_tag;
 
 /// The private images of a repository.
-pub(super) struct Images {
+pub(super) struct PrivateImages {
     declared: Vec<ImageAlias>,
     /// The guessed image aliases that the user has not confirmed.
-    open: Vec<ImageAlias>,
+    unconfirmed: Vec<ImageAlias>,
 }
 
-impl Images {
+impl PrivateImages {
     /// Prints the guessed image aliases that no `--image-like` covers, and asks the user to confirm each.
-    pub(super) fn ask(
+    pub(super) fn ask_to_confirm_guesses(
         declared_aliases: &[ImageAlias],
         guesses: &[ImageAlias],
-        questions: &mut Questions,
-    ) -> Result<Self, Failure> {
-        let mut images = Self { declared: declared_aliases.to_vec(), open: Vec::new() };
+        questions: &mut Prompter,
+    ) -> Result<Self, CliError> {
+        let mut images = Self { declared: declared_aliases.to_vec(), unconfirmed: Vec::new() };
         let is_covered = |guess: &ImageAlias| {
             declared_aliases.iter().any(|alias| {
                 alias.resolve_public_image(&guess.pattern).is_some()
@@ -31,29 +31,29 @@ impl Images {
         if guesses.is_empty() {
             return Ok(images);
         }
-        say("")?;
-        say(
+        print_paragraph("")?;
+        print_paragraph(
             "These images look like copies of public ones. Plimsoll relies on that only if you say so, because its arguments \
              would replace an image's own command:",
         )?;
         for guess in &guesses {
-            say_below(&format!("{}: like {}", guess.pattern, guess.like))?;
+            print_indented(&format!("{}: like {}", guess.pattern, guess.like))?;
         }
         for guess in guesses {
-            match confirm(guess, questions)? {
+            match ask_to_confirm_image_alias(guess, questions)? {
                 Some(alias) => images.declared.push(alias),
-                None => images.open.push(guess.clone()),
+                None => images.unconfirmed.push(guess.clone()),
             }
         }
         Ok(images)
     }
 
-    pub(super) fn has_open(&self) -> bool {
-        !self.open.is_empty()
+    pub(super) fn has_unconfirmed_guesses(&self) -> bool {
+        !self.unconfirmed.is_empty()
     }
 
     /// Formats the `[[image]]` sections of plimsoll.toml. Unconfirmed guesses are commented out.
-    pub(super) fn format(&self) -> Vec<String> {
+    pub(super) fn format_toml_sections(&self) -> Vec<String> {
         let entry = |alias: &ImageAlias| {
             format!("[[image]]\nmatch = {}\nlike = {}", quote_toml(&alias.pattern), quote_toml(&alias.like))
         };
@@ -61,7 +61,7 @@ impl Images {
         for alias in &self.declared {
             sections.push(format!("# This image starts as the public one does.\n{}", entry(alias)));
         }
-        for guess in &self.open {
+        for guess in &self.unconfirmed {
             let lines = entry(guess).replace('\n', "\n# ");
             sections.push(format!("# If this image starts as the public one does, write this, and the same under `images` in the chart's values:\n# {lines}"));
         }
@@ -70,9 +70,9 @@ impl Images {
 }
 
 /// Asks if an image is a copy until the answer is yes, no or a public image. Returns `None` for no or an empty answer.
-fn confirm(guess: &ImageAlias, questions: &mut Questions) -> Result<Option<ImageAlias>, Failure> {
+fn ask_to_confirm_image_alias(guess: &ImageAlias, questions: &mut Prompter) -> Result<Option<ImageAlias>, CliError> {
     let question = format!("Is {} a copy of {}? [yes, no, or the image that it copies]", guess.pattern, guess.like);
-    while let Some(answer) = questions.read_answer(&question)? {
+    while let Some(answer) = questions.ask_and_read_line(&question)? {
         let like = match answer.to_lowercase().as_str() {
             "y" | "yes" => guess.like.clone(),
             "n" | "no" => break,
@@ -80,7 +80,7 @@ fn confirm(guess: &ImageAlias, questions: &mut Questions) -> Result<Option<Image
         };
         match (ImageAlias { pattern: guess.pattern.clone(), like }).into_validated() {
             Ok(alias) => return Ok(Some(alias)),
-            Err(error) => say(&format!("{error}."))?,
+            Err(error) => print_paragraph(&format!("{error}."))?,
         }
     }
     Ok(None)

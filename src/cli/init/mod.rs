@@ -19,18 +19,18 @@ use std::{env, fs};
 use clap::Args;
 
 use self::chart_values::VALUES;
-use self::charts::Pairing;
-use self::gate::{Coverage, Exclusions};
-use self::images::Images;
+use self::charts::ChartPairing;
+use self::gate::{ComparisonCoverage, PathExclusions};
+use self::images::PrivateImages;
 use self::new_file::NewFile;
-use self::questions::{Questions, say, say_below};
-use self::servers::{PurposeFlag, Server, describe_cost, read_servers};
+use self::questions::{Prompter, print_indented, print_paragraph};
+use self::servers::{DiscoveredServer, PurposeFlag, describe_profile_memory_cost, scan_repository};
 use super::args::project::ProjectArgs;
-use super::args::settings::{FILE, Settings};
+use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
-use super::failure::Failure;
-use super::output::print;
-use super::purposes::note_older_ruleset;
+use super::failure::CliError;
+use super::output::print_to_stdout;
+use super::purposes::warn_that_purposes_need_newer_ruleset;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository, folder_of};
 use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, InstallationDefaults, MemorySize};
@@ -44,7 +44,7 @@ const DEFAULT_PROFILE: &str = "bounded";
 /// The arguments.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "the fields are flags")]
-pub(crate) struct Init {
+pub(crate) struct InitCommand {
     /// The folder with your manifests.
     #[arg(value_name = "DIR", default_value = ".")]
     folder: PathBuf,
@@ -87,15 +87,15 @@ fn parse_known_ruleset(text: &str) -> Result<Ruleset, RulesetParseError> {
     if ruleset.format_warning_if_unknown().is_some() { Err(RulesetParseError::Unknown) } else { Ok(ruleset) }
 }
 
-impl Init {
+impl InitCommand {
     /// Writes the files that are missing, and prints the next steps.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let charts = self.charts.iter().map(|folder| resolve_folder(folder)).collect::<Result<Vec<_>, _>>()?;
-        let input = ProjectArgs::of_working_directory(charts.clone(), self.allow_download);
-        let start_folder = resolve_folder(Path::new("."))?;
-        let folder = self.enter_project(&input)?;
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
+        let charts = self.charts.iter().map(|folder| canonicalize_folder(folder)).collect::<Result<Vec<_>, _>>()?;
+        let input = ProjectArgs::for_working_directory(charts.clone(), self.allow_download);
+        let start_folder = canonicalize_folder(Path::new("."))?;
+        let folder = self.change_to_project_folder(&input)?;
         let root = find_repository(&folder).unwrap_or(&folder);
-        let settings_file = NewFile::new(&folder, FILE, &start_folder);
+        let settings_file = NewFile::new(&folder, SETTINGS_FILE_NAME, &start_folder);
         let values_file = NewFile::new(&folder, VALUES, &start_folder);
         let is_gitlab = root.join(gitlab::PIPELINE).is_file();
         let workflow_file = NewFile::new(root, if is_gitlab { gitlab::FILE } else { workflow::FILE }, &start_folder);
@@ -103,59 +103,62 @@ impl Init {
         for (file, is_wanted) in [(&settings_file, true), (&values_file, self.webhook), (&workflow_file, self.workflow)]
         {
             if is_wanted {
-                file.check_path()?;
+                file.ensure_path_is_safe_to_create()?;
             }
         }
         let mut steps = Vec::new();
-        let is_kept = Path::new(FILE).exists();
+        let is_kept = Path::new(SETTINGS_FILE_NAME).exists();
         let coverage = if is_kept {
             let settings = input.load_settings()?;
-            self.refuse_changes(&settings)?;
-            say(&format!("Kept {settings_file}, which exists already."))?;
-            Coverage::new(&input.read_quietly(&settings)?, &Exclusions::default())
+            self.reject_flags_that_change_settings(&settings)?;
+            print_paragraph(&format!("Kept {settings_file}, which exists already."))?;
+            ComparisonCoverage::new(&input.read_project_without_printing(&settings)?, &PathExclusions::default())
         } else {
             let own_charts: Vec<&Path> = charts.iter().filter_map(|chart| chart.strip_prefix(&folder).ok()).collect();
-            self.write_settings(&settings_file, &input, &own_charts, &mut steps)?
+            self.ask_and_write_settings(&settings_file, &input, &own_charts, &mut steps)?
         };
         // The Helm values and the CI workflow are derived from plimsoll.toml on disk, so they match it whether it is
         // new or not.
         let settings = input.load_settings()?;
         if self.webhook {
-            chart_values::write(&values_file, &settings, root)?;
+            chart_values::write_helm_values(&values_file, &settings, root)?;
         }
         if self.workflow {
             let subfolder = folder.strip_prefix(root).unwrap_or(Path::new(""));
             if is_gitlab {
-                gitlab::write(&workflow_file, &settings.file, root, subfolder, self.allow_download)?;
+                gitlab::write_ci_job(&workflow_file, &settings.file, root, subfolder, self.allow_download)?;
             } else {
-                workflow::write(&workflow_file, &settings.file, subfolder, self.allow_download)?;
+                workflow::write_github_workflow(&workflow_file, &settings.file, subfolder, self.allow_download)?;
             }
         }
         steps.extend(self.list_next_steps(&settings, &charts));
         if folder != start_folder {
-            steps.insert(0, format!("cd {}", quote_path(folder.strip_prefix(&start_folder).unwrap_or(&folder))));
+            steps.insert(
+                0,
+                format!("cd {}", quote_path_for_shell(folder.strip_prefix(&start_folder).unwrap_or(&folder))),
+            );
         }
-        print(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
-        coverage.print(is_kept && settings.excludes.has_written())?;
+        print_to_stdout(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
+        coverage.print_uncompared_servers(is_kept && settings.excludes.has_written())?;
         Ok(ExitCode::SUCCESS)
     }
 
     /// Changes the working directory to `DIR`, and returns the new directory. If a parent folder has a plimsoll.toml,
     /// that folder is used instead, because a new file in `DIR` would hide the existing file.
-    fn enter_project(&self, input: &ProjectArgs) -> Result<PathBuf, Failure> {
-        env::set_current_dir(&self.folder).map_err(|error| not_a_folder(&self.folder, &error))?;
+    fn change_to_project_folder(&self, input: &ProjectArgs) -> Result<PathBuf, CliError> {
+        env::set_current_dir(&self.folder).map_err(|error| build_folder_error(&self.folder, &error))?;
         if let Some(folder) = input.load_settings()?.path.as_deref().map(folder_of) {
-            env::set_current_dir(&folder).map_err(|error| not_a_folder(&folder, &error))?;
+            env::set_current_dir(&folder).map_err(|error| build_folder_error(&folder, &error))?;
         }
-        resolve_folder(Path::new("."))
+        canonicalize_folder(Path::new("."))
     }
 
     /// Fails if a flag would require an edit of the existing plimsoll.toml.
-    fn refuse_changes(&self, settings: &Settings) -> Result<(), Failure> {
-        let stored = settings.file.defaults();
+    fn reject_flags_that_change_settings(&self, settings: &Settings) -> Result<(), CliError> {
+        let stored = settings.file.to_webhook_defaults();
         if self.image_like.iter().any(|alias| !stored.images.contains(alias)) {
             let advice = "add `[[image]]` with `match` and `like` there, and leave out --image-like";
-            return Err(Failure::Usage(format!("{FILE} exists, and is never overwritten; {advice}")));
+            return Err(CliError::Usage(format!("{SETTINGS_FILE_NAME} exists, and is never overwritten; {advice}")));
         }
         let key = if self.profile.as_ref().is_some_and(|profile| *profile != stored.profile) {
             "profile"
@@ -168,45 +171,46 @@ impl Init {
         } else {
             return Ok(());
         };
-        Err(Failure::Usage(format!(
-            "{FILE} exists, and is never overwritten; set the {key} there, and leave out --{key}"
+        Err(CliError::Usage(format!(
+            "{SETTINGS_FILE_NAME} exists, and is never overwritten; set the {key} there, and leave out --{key}"
         )))
     }
 
     /// Asks the setup questions and writes plimsoll.toml. Adds the commands that download missing charts to
     /// `next_steps`.
-    fn write_settings(
+    fn ask_and_write_settings(
         &self,
         file: &NewFile,
         input: &ProjectArgs,
         chart_folders: &[&Path],
         next_steps: &mut Vec<String>,
-    ) -> Result<Coverage, Failure> {
+    ) -> Result<ComparisonCoverage, CliError> {
         let ruleset = self.ruleset.unwrap_or(Ruleset::CURRENT);
-        let mut questions = if self.yes { Questions::unasked() } else { Questions::at_terminal() };
-        let mut survey = read_servers(input, ruleset, Vec::new(), &[])?;
-        let mut pairing = Pairing { entries: std::mem::take(&mut survey.guessed), ..Pairing::default() };
+        let mut questions = if self.yes { Prompter::non_interactive() } else { Prompter::interactive_if_terminal() };
+        let mut survey = scan_repository(input, ruleset, Vec::new(), &[])?;
+        let mut pairing =
+            ChartPairing { entries: std::mem::take(&mut survey.guessed_charts), ..ChartPairing::default() };
         let guessed_count = pairing.entries.len();
-        for values in &survey.unpaired {
-            pairing.add(values, &mut questions)?;
+        for values in &survey.unpaired_values {
+            pairing.pair_values_with_chart(values, &mut questions)?;
         }
-        let exclusions = Exclusions::ask(&survey, &mut pairing.entries, &mut questions)?;
-        let excluded = exclusions.list_chosen();
+        let exclusions = PathExclusions::ask_which_to_exclude(&survey, &mut pairing.entries, &mut questions)?;
+        let excluded = exclusions.list_chosen_patterns();
         if pairing.entries.len() > guessed_count || !excluded.is_empty() {
-            survey = read_servers(input, ruleset, pairing.to_settings(), &excluded)?;
+            survey = scan_repository(input, ruleset, pairing.list_chart_folders_with_values(), &excluded)?;
         }
-        survey.declare(&self.purpose)?;
-        print(|page| survey.write_list(page))?;
-        let images = Images::ask(&self.image_like, &survey.copies, &mut questions)?;
+        survey.apply_purpose_flags(&self.purpose)?;
+        print_to_stdout(|page| survey.write_server_list(page))?;
+        let images = PrivateImages::ask_to_confirm_guesses(&self.image_like, &survey.guessed_aliases, &mut questions)?;
         if should_infer_and_respect_server_purpose(Some(ruleset)) {
             questions.ask_purposes(&mut survey.servers)?;
         } else if !self.purpose.is_empty() {
-            note_older_ruleset();
+            warn_that_purposes_need_newer_ruleset();
         }
         let offered = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
         if [DEFAULT_PROFILE, "resilient"].contains(&offered) {
-            say("")?;
-            say(&describe_cost(offered, &survey.servers))?;
+            print_paragraph("")?;
+            print_paragraph(&describe_profile_memory_cost(offered, &survey.servers))?;
         }
         let profile = match &self.profile {
             Some(profile) => profile.as_str(),
@@ -216,16 +220,25 @@ impl Init {
             Some(size) => Some(size),
             None => questions.ask_default_memory()?,
         };
-        say("")?;
-        let shared = settings_text::Rules { ruleset, profile, default_memory };
-        let text = settings_text::format(&shared, chart_folders, &exclusions, &pairing, &images, &survey.servers);
-        file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
+        print_paragraph("")?;
+        let shared = settings_text::WebhookSettings { ruleset, profile, default_memory };
+        let text = settings_text::format_plimsoll_toml(
+            &shared,
+            chart_folders,
+            &exclusions,
+            &pairing,
+            &images,
+            &survey.servers,
+        );
+        file.write_unless_exists(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
         print_settings_advice(&pairing, &survey.servers, &images)?;
-        for paragraph in refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
-            say_below(&paragraph)?;
+        for paragraph in
+            refusals::describe_denied_workloads(&survey.project, &survey.boundary, &input.load_settings()?)?
+        {
+            print_indented(&paragraph)?;
         }
-        next_steps.append(&mut pairing.commands);
-        Ok(Coverage::new(&survey.project, &exclusions))
+        next_steps.append(&mut pairing.pull_commands);
+        Ok(ComparisonCoverage::new(&survey.project, &exclusions))
     }
 
     /// Returns the commands that the user should run next. All of them use the same ruleset and profile.
@@ -237,7 +250,7 @@ impl Init {
         }
         let configured: Vec<PathBuf> = file.chart_folders.iter().flat_map(fs::canonicalize).collect();
         if chart_folders.iter().any(|folder| !configured.contains(folder)) {
-            input.extend(chart_folders.iter().map(|folder| format!(" --charts {}", quote_path(folder))));
+            input.extend(chart_folders.iter().map(|folder| format!(" --charts {}", quote_path_for_shell(folder))));
         }
         if self.allow_download {
             input.push(" --allow-download".to_owned());
@@ -245,15 +258,15 @@ impl Init {
         let mut steps =
             vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())];
         if should_use_settings_file_in_try_audit_and_adopt(file.ruleset)
-            || file.defaults() == InstallationDefaults::default()
+            || file.to_webhook_defaults() == InstallationDefaults::default()
         {
             steps.push("plimsoll audit -A".to_owned());
         } else {
-            steps.push(format!("plimsoll audit -A {}", file.defaults().format_as_cli_flags()));
+            steps.push(format!("plimsoll audit -A {}", file.to_webhook_defaults().format_as_cli_flags()));
         }
         if Path::new(VALUES).exists() {
             steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
-            steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path(policy))));
+            steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path_for_shell(policy))));
         } else {
             steps.push("plimsoll init --webhook".to_owned());
         }
@@ -262,18 +275,22 @@ impl Init {
 }
 
 /// Prints which entries of a new plimsoll.toml the user should review or complete.
-fn print_settings_advice(pairing: &Pairing, servers: &[Server], images: &Images) -> Result<(), Failure> {
+fn print_settings_advice(
+    pairing: &ChartPairing,
+    servers: &[DiscoveredServer],
+    images: &PrivateImages,
+) -> Result<(), CliError> {
     if !pairing.entries.is_empty() {
-        say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
+        print_indented("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
     }
-    if servers.iter().any(Server::needs_declaration) {
-        say_below("It lists the servers whose purpose you have not declared yet.")?;
+    if servers.iter().any(DiscoveredServer::needs_purpose_declaration) {
+        print_indented("It lists the servers whose purpose you have not declared yet.")?;
     }
-    if servers.iter().any(Server::is_inferred_queue) {
-        say_below("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
+    if servers.iter().any(DiscoveredServer::is_inferred_queue) {
+        print_indented("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
     }
-    if images.has_open() {
-        say_below(
+    if images.has_unconfirmed_guesses() {
+        print_indented(
             "It has each unconfirmed image as a comment, and such a server is judged only in part. Remove the comment \
              signs to confirm one, or give a first `init` --image-like IMAGE=PUBLIC.",
         )?;
@@ -281,14 +298,14 @@ fn print_settings_advice(pairing: &Pairing, servers: &[Server], images: &Images)
     Ok(())
 }
 
-fn resolve_folder(folder: &Path) -> Result<PathBuf, Failure> {
-    fs::canonicalize(folder).map_err(|error| not_a_folder(folder, &error))
+fn canonicalize_folder(folder: &Path) -> Result<PathBuf, CliError> {
+    fs::canonicalize(folder).map_err(|error| build_folder_error(folder, &error))
 }
 
-fn not_a_folder(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::Usage(format!("{}: {}", path.display(), text_file::why(error, false, "a folder")))
+fn build_folder_error(path: &Path, error: &std::io::Error) -> CliError {
+    CliError::Usage(format!("{}: {}", path.display(), text_file::describe_read_error(error, false, "a folder")))
 }
 
-fn quote_path(path: &Path) -> String {
+fn quote_path_for_shell(path: &Path) -> String {
     quote_for_shell(&path.display().to_string())
 }

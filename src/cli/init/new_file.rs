@@ -5,8 +5,8 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use super::questions::say;
-use crate::cli::failure::Failure;
+use super::questions::print_paragraph;
+use crate::cli::failure::CliError;
 use crate::cli::output::print_bytes;
 use crate::manifests::read_file;
 
@@ -14,7 +14,7 @@ use crate::manifests::read_file;
 pub(super) struct NewFile<'a> {
     path: PathBuf,
     /// The folder in which the user ran the command. Messages show paths relative to this folder.
-    start: &'a Path,
+    start_folder: &'a Path,
 }
 
 impl<'a> NewFile<'a> {
@@ -24,7 +24,7 @@ impl<'a> NewFile<'a> {
     }
 
     /// Fails if the path contains a symbolic link, if a parent is not a folder, or if the target is not a regular file.
-    pub(super) fn check_path(&self) -> Result<(), Failure> {
+    pub(super) fn ensure_path_is_safe_to_create(&self) -> Result<(), CliError> {
         for path in self.path.ancestors() {
             let Ok(metadata) = path.symlink_metadata() else { continue };
             let problem = if metadata.is_symlink() {
@@ -36,36 +36,39 @@ impl<'a> NewFile<'a> {
             } else {
                 continue;
             };
-            return Err(Failure::Usage(format!("{} {problem}; move it away first", self.shorten(path).display())));
+            return Err(CliError::Usage(format!(
+                "{} {problem}; move it away first",
+                self.relative_to_start_folder(path).display()
+            )));
         }
         Ok(())
     }
 
     /// Writes the file unless it exists, and prints whether it was written or kept. Returns true if the file is new.
-    pub(super) fn write(&self, text: &str, summary: &str) -> Result<bool, Failure> {
-        self.check_path()?;
-        match self.create(text) {
+    pub(super) fn write_unless_exists(&self, text: &str, summary: &str) -> Result<bool, CliError> {
+        self.ensure_path_is_safe_to_create()?;
+        match self.create_with_parent_folders(text) {
             Ok(()) => {
-                say(&format!("Wrote {self} ({summary})."))?;
+                print_paragraph(&format!("Wrote {self} ({summary})."))?;
                 Ok(true)
             }
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 if read_file(&self.path).is_ok_and(|stored| stored == text.as_bytes()) {
-                    say(&format!("Kept {self}, which is up to date."))?;
+                    print_paragraph(&format!("Kept {self}, which is up to date."))?;
                 } else {
-                    say(&format!("Kept {self}, which differs from a new one ({summary})."))?;
+                    print_paragraph(&format!("Kept {self}, which differs from a new one ({summary})."))?;
                 }
                 Ok(false)
             }
             Err(error) => {
                 // The text is printed so that the user's answers in it are not lost.
                 print_bytes(text.as_bytes())?;
-                Err(Failure::Run(format!("can't write {self}: {error}; its text is printed above")))
+                Err(CliError::Run(format!("can't write {self}: {error}; its text is printed above")))
             }
         }
     }
 
-    fn create(&self, text: &str) -> io::Result<()> {
+    fn create_with_parent_folders(&self, text: &str) -> io::Result<()> {
         if let Some(folder) = self.path.parent() {
             fs::create_dir_all(folder)?;
         }
@@ -76,13 +79,13 @@ impl<'a> NewFile<'a> {
         written
     }
 
-    fn shorten<'p>(&self, path: &'p Path) -> &'p Path {
-        path.strip_prefix(self.start).unwrap_or(path)
+    fn relative_to_start_folder<'p>(&self, path: &'p Path) -> &'p Path {
+        path.strip_prefix(self.start_folder).unwrap_or(path)
     }
 }
 
 impl fmt::Display for NewFile<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}", self.shorten(&self.path).display())
+        write!(formatter, "{}", self.relative_to_start_folder(&self.path).display())
     }
 }

@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead as _, IsTerminal as _};
 
-use super::servers::Server;
-use crate::cli::failure::Failure;
-use crate::cli::output::{print, print_bytes};
+use super::servers::DiscoveredServer;
+use crate::cli::failure::CliError;
+use crate::cli::output::{print_bytes, print_to_stdout};
 use crate::kubernetes::to_printable_line;
 use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
 
@@ -22,49 +22,52 @@ const PROFILES: &str = "  baseline    repairs what is safe, and mostly warns of 
 ";
 
 /// Asks the user questions on the terminal, or returns the defaults if the run is not interactive.
-pub(super) struct Questions {
-    is_open: bool,
+pub(super) struct Prompter {
+    is_interactive: bool,
 }
 
-impl Questions {
+impl Prompter {
     /// Creates a prompter that asks only if both standard input and standard output are terminals.
-    pub(super) fn at_terminal() -> Self {
-        Self { is_open: io::stdin().is_terminal() && io::stdout().is_terminal() }
+    pub(super) fn interactive_if_terminal() -> Self {
+        Self { is_interactive: io::stdin().is_terminal() && io::stdout().is_terminal() }
     }
 
     /// Creates a prompter that returns every default without asking.
-    pub(super) fn unasked() -> Self {
-        Self { is_open: false }
+    pub(super) fn non_interactive() -> Self {
+        Self { is_interactive: false }
     }
 
     /// Asks for the purpose of each server whose purpose the webhook could not infer. A guess is shown, but is never
     /// the default.
-    pub(super) fn ask_purposes(&mut self, servers: &mut [Server]) -> Result<(), Failure> {
-        if self.is_open && servers.iter().any(Server::needs_declaration) {
+    pub(super) fn ask_purposes(&mut self, servers: &mut [DiscoveredServer]) -> Result<(), CliError> {
+        if self.is_interactive && servers.iter().any(DiscoveredServer::needs_purpose_declaration) {
             print_bytes(PURPOSES.as_bytes())?;
         }
-        for server in servers.iter_mut().filter(|server| server.needs_declaration()) {
-            let guess =
-                server.known.as_ref().map_or(String::new(), |known| format!(" It looks like a {}.", known.value));
+        for server in servers.iter_mut().filter(|server| server.needs_purpose_declaration()) {
+            let guess = server
+                .detected_purpose
+                .as_ref()
+                .map_or(String::new(), |known| format!(" It looks like a {}.", known.value));
             let question = format!("What is {server}?{guess} [cache, queue, store]");
-            server.answer = self.ask(&question, &["cache", "queue", "store"])?.and_then(|choice| choice.parse().ok());
+            server.chosen_purpose =
+                self.ask_choice(&question, &["cache", "queue", "store"])?.and_then(|choice| choice.parse().ok());
         }
         Ok(())
     }
 
-    pub(super) fn ask_profile(&mut self, default: &'static str) -> Result<&'static str, Failure> {
-        if self.is_open {
+    pub(super) fn ask_profile(&mut self, default: &'static str) -> Result<&'static str, CliError> {
+        if self.is_interactive {
             print_bytes(PROFILES.as_bytes())?;
         }
-        Ok(self.ask(&format!("Which profile? [{default}]"), &ALL_PROFILE_NAMES)?.unwrap_or(default))
+        Ok(self.ask_choice(&format!("Which profile? [{default}]"), &ALL_PROFILE_NAMES)?.unwrap_or(default))
     }
 
-    pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, Failure> {
+    pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, CliError> {
         let question = "Which memory limit does a new server get if it names none, such as 512Mi? [no default]";
-        while let Some(answer) = self.read_answer(question)? {
+        while let Some(answer) = self.ask_and_read_line(question)? {
             match answer.parse() {
                 Ok(size) => return Ok(Some(size)),
-                Err(advice) => say(&format!("That is no limit: {advice}. Or press Enter."))?,
+                Err(advice) => print_paragraph(&format!("That is no limit: {advice}. Or press Enter."))?,
             }
         }
         Ok(None)
@@ -72,37 +75,41 @@ impl Questions {
 
     /// Asks until the answer is one of `choices`; `None` if the answer is empty. Abbreviations are not accepted,
     /// because a user may mean quit by `q` and skip by `s`.
-    pub(super) fn ask(&mut self, question: &str, choices: &[&'static str]) -> Result<Option<&'static str>, Failure> {
-        while let Some(answer) = self.read_answer(question)? {
+    pub(super) fn ask_choice(
+        &mut self,
+        question: &str,
+        choices: &[&'static str],
+    ) -> Result<Option<&'static str>, CliError> {
+        while let Some(answer) = self.ask_and_read_line(question)? {
             if let Some(choice) = choices.iter().find(|choice| choice.eq_ignore_ascii_case(&answer)) {
                 return Ok(Some(choice));
             }
-            say(&format!("Type one of {}, or press Enter.", choices.join(", ")))?;
+            print_paragraph(&format!("Type one of {}, or press Enter.", choices.join(", ")))?;
         }
         Ok(None)
     }
 
     /// Asks a question once; `None` if the answer is empty or the run is not interactive.
-    pub(super) fn read_answer(&mut self, question: &str) -> Result<Option<String>, Failure> {
-        if !self.is_open {
+    pub(super) fn ask_and_read_line(&mut self, question: &str) -> Result<Option<String>, CliError> {
+        if !self.is_interactive {
             return Ok(None);
         }
         print_bytes(format!("{} ", to_printable_line(question)).as_bytes())?;
         let mut line = Vec::new();
         if io::stdin().lock().read_until(b'\n', &mut line).is_err() || !line.ends_with(b"\n") {
-            self.is_open = false;
-            say("")?;
+            self.is_interactive = false;
+            print_paragraph("")?;
         }
         Ok(Some(String::from_utf8_lossy(line.trim_ascii()).into_owned()).filter(|answer| !answer.is_empty()))
     }
 }
 
 /// Prints a wrapped paragraph to standard output.
-pub(super) fn say(text: &str) -> Result<(), Failure> {
-    print(|page| page.wrapped(text, 0))
+pub(super) fn print_paragraph(text: &str) -> Result<(), CliError> {
+    print_to_stdout(|page| page.write_wrapped(text, 0))
 }
 
 /// Prints an indented paragraph, as a detail of the previous paragraph.
-pub(super) fn say_below(text: &str) -> Result<(), Failure> {
-    print(|page| page.wrapped(text, 2))
+pub(super) fn print_indented(text: &str) -> Result<(), CliError> {
+    print_to_stdout(|page| page.write_wrapped(text, 2))
 }

@@ -4,20 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::settings::Settings;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Boundary, Project, complete_policies, judge_workloads};
 use crate::policy::{Action, InstallationDefaults, Policies};
-use crate::report::counted;
+use crate::report::format_count_with_noun;
 
 /// The ids of the rules that deny each workload, keyed by the workload's name and file.
-type Denials = BTreeMap<(ObjectRef, String), BTreeSet<String>>;
+type DenyingRulesByWorkload = BTreeMap<(ObjectRef, String), BTreeSet<String>>;
 
 /// Returns paragraphs that state how many workloads the webhook would deny on creation, by which rules, and how many of
 /// them `default-memory` would admit.
-pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settings) -> Result<Vec<String>, Failure> {
-    let defaults = settings.file.defaults();
-    let denials = find_denials(project, boundary, settings, &defaults)?;
+pub(super) fn describe_denied_workloads(
+    project: &Project,
+    boundary: &Boundary,
+    settings: &Settings,
+) -> Result<Vec<String>, CliError> {
+    let defaults = settings.file.to_webhook_defaults();
+    let denials = find_denying_rules(project, boundary, settings, &defaults)?;
     if denials.is_empty() {
         return Ok(Vec::new());
     }
@@ -27,14 +31,19 @@ pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settin
     }
     let rules: Vec<String> = by_rule.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
     let reasons = if rules.is_empty() { String::new() } else { format!(": {}", rules.join(", ")) };
-    let (profile, refused, all) = (&defaults.profile, count_refused(&denials), counted(denials.len(), "workload"));
+    let (profile, refused, all) =
+        (&defaults.profile, count_denied_workloads(&denials), format_count_with_noun(denials.len(), "workload"));
     let mut paragraphs =
         vec![format!("The profile {profile} would refuse {refused} of {all} in a new installation{reasons}.")];
 
     if refused > 0 && defaults.default_memory.is_none() {
         let with_default = InstallationDefaults { default_memory: OFFERED_MEMORY.parse().ok(), ..defaults };
-        let admitted =
-            refused.saturating_sub(count_refused(&find_denials(project, boundary, settings, &with_default)?));
+        let admitted = refused.saturating_sub(count_denied_workloads(&find_denying_rules(
+            project,
+            boundary,
+            settings,
+            &with_default,
+        )?));
         if admitted > 0 {
             paragraphs.push(format!(
                 "With `default-memory = \"{OFFERED_MEMORY}\"`, which the file has as a comment, it would admit {admitted} of them."
@@ -44,20 +53,20 @@ pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settin
     Ok(paragraphs)
 }
 
-fn count_refused(denials: &Denials) -> usize {
+fn count_denied_workloads(denials: &DenyingRulesByWorkload) -> usize {
     denials.values().filter(|rules| !rules.is_empty()).count()
 }
 
-fn find_denials(
+fn find_denying_rules(
     project: &Project,
     boundary: &Boundary,
     settings: &Settings,
     defaults: &InstallationDefaults,
-) -> Result<Denials, Failure> {
-    let policies = Policies::from_installation_defaults(defaults).map_err(|error| Failure::Run(error.to_string()))?;
+) -> Result<DenyingRulesByWorkload, CliError> {
+    let policies = Policies::from_installation_defaults(defaults).map_err(|error| CliError::Run(error.to_string()))?;
     // Errors in the policies are ignored here, because they were printed when the project was first loaded.
     let (policies, _) = complete_policies(policies, project.sets(), &settings.file.purposes, boundary);
-    let mut denials = Denials::new();
+    let mut denials = DenyingRulesByWorkload::new();
     for set in project.sets() {
         let workloads = set.workloads_under(Some(&policies));
         for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {

@@ -5,12 +5,12 @@ use std::str::FromStr;
 use std::{fmt, io};
 
 use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
-use crate::cli::failure::Failure;
-use crate::cli::progress::Progress;
+use crate::cli::failure::CliError;
+use crate::cli::progress::ProgressGuard;
 use crate::manifests::{Boundary, ChartEntry, ChartValues, ManifestSet, ManifestWorkload, Project, UnpairedValues};
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
-use crate::report::{Page, counted};
+use crate::report::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, Ruleset};
 use crate::workload::{Workload, guess_public_original_of_image, split_repository_and_tag};
@@ -18,20 +18,20 @@ use crate::workload::{Workload, guess_public_original_of_image, split_repository
 const EXAMPLE_LIMIT: u64 = 1 << 30;
 
 /// The Redis servers, charts and images that `init` found in the repository.
-pub(super) struct Survey {
-    pub(super) servers: Vec<Server>,
+pub(super) struct RepositoryScan {
+    pub(super) servers: Vec<DiscoveredServer>,
     /// The `[[chart]]` entries for charts whose values files Plimsoll guessed.
-    pub(super) guessed: Vec<ChartEntry>,
-    pub(super) unpaired: Vec<UnpairedValues>,
+    pub(super) guessed_charts: Vec<ChartEntry>,
+    pub(super) unpaired_values: Vec<UnpairedValues>,
     /// The private images that look like copies of public images.
-    pub(super) copies: Vec<ImageAlias>,
+    pub(super) guessed_aliases: Vec<ImageAlias>,
     pub(super) project: Project,
     pub(super) boundary: Boundary,
 }
 
 /// A workload, or an operator's custom resource, that runs Redis servers.
 #[derive(Default)]
-pub(super) struct Server {
+pub(super) struct DiscoveredServer {
     pub(super) namespace: String,
     /// The workload's name; empty for a values file whose chart has not been downloaded yet.
     pub(super) name: String,
@@ -41,14 +41,14 @@ pub(super) struct Server {
     /// that the name could also match servers that are added later.
     pub(super) needs_file: bool,
     /// The server's purpose (cache, queue or store), as declared in the manifests or inferred from them.
-    pub(super) known: Option<KnownPurpose>,
+    pub(super) detected_purpose: Option<KnownPurpose>,
     /// The purpose that the user gave to `init`, with `--purpose` or at the prompt.
-    pub(super) answer: Option<Purpose>,
-    capacity: Option<Capacity>,
+    pub(super) chosen_purpose: Option<Purpose>,
+    maxmemory_estimate: Option<MaxmemoryEstimate>,
 }
 
 /// A memory limit and the maxmemory derived from it, by default and under the `resilient` profile, all in bytes.
-struct Capacity {
+struct MaxmemoryEstimate {
     limit: u64,
     limit_text: String,
     usual: u64,
@@ -64,50 +64,50 @@ pub(super) struct PurposeFlag {
 
 /// Reads and renders the working directory, and collects its Redis servers. Inputs that fail are reported on standard
 /// error.
-pub(super) fn read_servers(
+pub(super) fn scan_repository(
     args: &ProjectArgs,
     ruleset: Ruleset,
     charts: Vec<(PathBuf, ChartValues)>,
     excluded_patterns: &[String],
-) -> Result<Survey, Failure> {
-    let _progress = Progress::start();
+) -> Result<RepositoryScan, CliError> {
+    let _progress = ProgressGuard::start();
     let mut settings = args.load_settings()?;
-    settings.excludes.set_written(Path::new("."), excluded_patterns).map_err(Failure::Run)?;
-    let mut input = args.resolve(&settings)?;
+    settings.excludes.set_written(Path::new("."), excluded_patterns).map_err(CliError::Run)?;
+    let mut input = args.resolve_input(&settings)?;
     input.options.charts = charts;
     input.set_ruleset(Some(ruleset));
     let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
-        .map_err(|error| Failure::Run(error.to_string()))?;
+        .map_err(|error| CliError::Run(error.to_string()))?;
     let LoadedProject { mut project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
     let (mut servers, mut copies) = (Vec::new(), Vec::new());
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
-        add_guesses(&mut copies, &manifest);
+        add_image_alias_guesses(&mut copies, &manifest);
         // A workload with only Sentinels is skipped, because it is not a cache, a queue or a store.
         if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
-            servers.push(Server::read(&manifest, &policies));
+            servers.push(DiscoveredServer::from_manifest(&manifest, &policies));
         }
     }
-    servers.sort_by_cached_key(|server| (server.full_name(), server.file.clone()));
-    servers.dedup_by_key(|server| (server.full_name(), server.file.clone()));
-    for same_named in servers.chunk_by_mut(|first, second| first.full_name() == second.full_name()) {
+    servers.sort_by_cached_key(|server| (server.namespaced_name(), server.file.clone()));
+    servers.dedup_by_key(|server| (server.namespaced_name(), server.file.clone()));
+    for same_named in servers.chunk_by_mut(|first, second| first.namespaced_name() == second.namespaced_name()) {
         let is_shared = same_named.len() > 1;
         for server in same_named {
             server.needs_file |= is_shared;
         }
     }
-    servers.extend(project.unpaired.iter().map(Server::of_values));
-    Ok(Survey {
+    servers.extend(project.unpaired.iter().map(DiscoveredServer::from_unpaired_values));
+    Ok(RepositoryScan {
         servers,
-        guessed: project.list_guessed_entries(),
-        unpaired: std::mem::take(&mut project.unpaired),
-        copies,
+        guessed_charts: project.list_guessed_entries(),
+        unpaired_values: std::mem::take(&mut project.unpaired),
+        guessed_aliases: copies,
         project,
         boundary: input.options.boundary.clone(),
     })
 }
 
 /// Guesses which public image each private image of a workload copies, and adds one alias for all tags of that image.
-fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
+fn add_image_alias_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
     // An operator's workloads are skipped, because the operator decides how their images start.
     if manifest.component().is_some() {
         return;
@@ -121,100 +121,105 @@ fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
     }
 }
 
-impl Survey {
+impl RepositoryScan {
     /// Applies the `--purpose` flags to the servers. A flag that names a server overrides a flag without a name.
-    pub(super) fn declare(&mut self, flags: &[PurposeFlag]) -> Result<(), Failure> {
+    pub(super) fn apply_purpose_flags(&mut self, flags: &[PurposeFlag]) -> Result<(), CliError> {
         for PurposeFlag { name, purpose } in flags {
             if let Some(name) = name {
-                self.declare_named(name, *purpose)?;
+                self.set_purpose_of_server(name, *purpose)?;
             }
         }
         let mut unnamed_purposes = flags.iter().filter(|flag| flag.name.is_none()).map(|flag| flag.purpose);
         let Some(purpose) = unnamed_purposes.next() else { return Ok(()) };
         if unnamed_purposes.any(|other| other != purpose) {
-            return Err(Failure::Usage("--purpose: only one may have no name; write NAME=PURPOSE".to_owned()));
+            return Err(CliError::Usage("--purpose: only one may have no name; write NAME=PURPOSE".to_owned()));
         }
-        for server in self.servers.iter_mut().filter(|server| server.known.is_none()) {
-            server.answer.get_or_insert(purpose);
+        for server in self.servers.iter_mut().filter(|server| server.detected_purpose.is_none()) {
+            server.chosen_purpose.get_or_insert(purpose);
         }
         Ok(())
     }
 
-    fn declare_named(&mut self, server_name: &str, purpose: Purpose) -> Result<(), Failure> {
-        let is_named = |server: &Server| server.name == server_name || server.full_name() == server_name;
+    fn set_purpose_of_server(&mut self, server_name: &str, purpose: Purpose) -> Result<(), CliError> {
+        let is_named =
+            |server: &DiscoveredServer| server.name == server_name || server.namespaced_name() == server_name;
         if !self.servers.iter().any(is_named) {
             let mut names: Vec<String> =
-                self.servers.iter().map(Server::full_name).filter(|name| !name.is_empty()).collect();
+                self.servers.iter().map(DiscoveredServer::namespaced_name).filter(|name| !name.is_empty()).collect();
             names.dedup();
             let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-            return Err(Failure::Usage(format!("--purpose: no server is named `{server_name}`; found {names}")));
+            return Err(CliError::Usage(format!("--purpose: no server is named `{server_name}`; found {names}")));
         }
         for server in self.servers.iter_mut().filter(|server| is_named(server)) {
-            if let Some(known) = server.known.as_ref().filter(|known| known.is_declared() && known.value != purpose) {
-                return Err(Failure::Usage(format!("--purpose: {server} is a {known}; change it there")));
+            if let Some(known) =
+                server.detected_purpose.as_ref().filter(|known| known.is_declared() && known.value != purpose)
+            {
+                return Err(CliError::Usage(format!("--purpose: {server} is a {known}; change it there")));
             }
-            if server.answer.replace(purpose).is_some_and(|earlier| earlier != purpose) {
-                return Err(Failure::Usage(format!("--purpose: {server} is given two purposes; keep the stricter")));
+            if server.chosen_purpose.replace(purpose).is_some_and(|earlier| earlier != purpose) {
+                return Err(CliError::Usage(format!("--purpose: {server} is given two purposes; keep the stricter")));
             }
         }
         Ok(())
     }
 
-    pub(super) fn write_list(&self, page: &mut Page<'_>) -> io::Result<()> {
+    pub(super) fn write_server_list(&self, page: &mut Page<'_>) -> io::Result<()> {
         match self.servers.len() {
-            count @ 1.. if count == self.unpaired.len() => {
+            count @ 1.. if count == self.unpaired_values.len() => {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
             0 if self.project.list_gaps().is_empty() => writeln!(page.out, "Found no Redis.")?,
             0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
-            count => writeln!(page.out, "Found {}:", counted(count, "Redis workload"))?,
+            count => writeln!(page.out, "Found {}:", format_count_with_noun(count, "Redis workload"))?,
         }
         for server in &self.servers {
-            page.wrapped(&server.describe(), 2)?;
+            page.write_wrapped(&server.format_name_and_purpose(), 2)?;
         }
         Ok(())
     }
 }
 
-impl Server {
-    fn of_values(values: &UnpairedValues) -> Self {
+impl DiscoveredServer {
+    fn from_unpaired_values(values: &UnpairedValues) -> Self {
         Self { file: values.file.clone(), needs_file: true, ..Self::default() }
     }
 
-    fn read(manifest: &ManifestWorkload, policies: &Policies) -> Self {
+    fn from_manifest(manifest: &ManifestWorkload, policies: &Policies) -> Self {
         let object = manifest.name();
         Self {
             namespace: object.namespace.clone(),
             name: object.name.clone(),
             file: manifest.file().trim_start_matches("./").to_owned(),
             needs_file: object.namespace.is_empty(),
-            known: manifest.purpose(policies),
-            answer: None,
-            capacity: Capacity::of_workload(&manifest.workload),
+            detected_purpose: manifest.purpose(policies),
+            chosen_purpose: None,
+            maxmemory_estimate: MaxmemoryEstimate::for_workload(&manifest.workload),
         }
     }
 
-    pub(super) fn full_name(&self) -> String {
+    pub(super) fn namespaced_name(&self) -> String {
         if self.namespace.is_empty() { self.name.clone() } else { format!("{}/{}", self.namespace, self.name) }
     }
 
-    pub(super) fn is_declared(&self) -> bool {
-        self.answer.is_some() || self.known.as_ref().is_some_and(KnownPurpose::is_declared)
+    pub(super) fn has_declared_purpose(&self) -> bool {
+        self.chosen_purpose.is_some() || self.detected_purpose.as_ref().is_some_and(KnownPurpose::is_declared)
     }
 
     /// Returns true if the purpose is undeclared, and either unknown or inferred from a client that the webhook can't
     /// see.
-    pub(super) fn needs_declaration(&self) -> bool {
-        !self.is_declared() && !self.known.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
+    pub(super) fn needs_purpose_declaration(&self) -> bool {
+        !self.has_declared_purpose()
+            && !self.detected_purpose.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
     }
 
     pub(super) fn is_inferred_queue(&self) -> bool {
-        !self.is_declared() && self.known.as_ref().is_some_and(|known| known.value == Purpose::Queue)
+        !self.has_declared_purpose()
+            && self.detected_purpose.as_ref().is_some_and(|known| known.value == Purpose::Queue)
     }
 
     /// Formats the server's name and purpose, such as `jobs/redis: queue`.
-    pub(super) fn describe(&self) -> String {
-        match (self.answer, &self.known) {
+    pub(super) fn format_name_and_purpose(&self) -> String {
+        match (self.chosen_purpose, &self.detected_purpose) {
             (Some(answer), _) => format!("{self}: {answer}"),
             (None, Some(known)) => format!("{self}: {known}"),
             (None, None) => format!("{self}: purpose unknown"),
@@ -222,23 +227,26 @@ impl Server {
     }
 }
 
-impl fmt::Display for Server {
+impl fmt::Display for DiscoveredServer {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.name.is_empty() {
             return write!(formatter, "the Redis of {}", self.file);
         }
-        formatter.write_str(&self.full_name())?;
+        formatter.write_str(&self.namespaced_name())?;
         if self.needs_file { write!(formatter, " in {}", self.file) } else { Ok(()) }
     }
 }
 
 /// Explains how much maxmemory `profile` gives up by reserving memory as `resilient` does. The figures are for the
 /// server with the highest memory limit, or for an example if no server has a limit.
-pub(super) fn describe_cost(profile: &str, servers: &[Server]) -> String {
+pub(super) fn describe_profile_memory_cost(profile: &str, servers: &[DiscoveredServer]) -> String {
     let gain = format!("The profile {profile} leaves room for snapshots and slow clients, which costs memory");
-    let sized = servers.iter().filter_map(|server| Some((server.full_name(), server.capacity.as_ref()?)));
+    let sized =
+        servers.iter().filter_map(|server| Some((server.namespaced_name(), server.maxmemory_estimate.as_ref()?)));
     let largest = sized.max_by_key(|(_, capacity)| capacity.limit);
-    let example = Capacity::derive(EXAMPLE_LIMIT, "1Gi".to_owned(), |derivation| derivation.maxmemory(EXAMPLE_LIMIT));
+    let example = MaxmemoryEstimate::from_memory_limit(EXAMPLE_LIMIT, "1Gi".to_owned(), |derivation| {
+        derivation.maxmemory(EXAMPLE_LIMIT)
+    });
     let Some((name, capacity)) =
         largest.or(example.as_ref().map(|capacity| ("a server that saves".to_owned(), capacity)))
     else {
@@ -252,14 +260,20 @@ pub(super) fn describe_cost(profile: &str, servers: &[Server]) -> String {
     )
 }
 
-impl Capacity {
-    fn of_workload(workload: &Workload) -> Option<Self> {
+impl MaxmemoryEstimate {
+    fn for_workload(workload: &Workload) -> Option<Self> {
         let server = workload.servers().next()?;
         let limit = server.memory.limit_bytes()?;
-        Self::derive(limit, server.memory.limit_text()?, |derivation| derivation.maxmemory_for(workload, server, limit))
+        Self::from_memory_limit(limit, server.memory.limit_text()?, |derivation| {
+            derivation.maxmemory_for(workload, server, limit)
+        })
     }
 
-    fn derive(limit: u64, limit_text: String, derive_maxmemory: impl Fn(Derivation) -> Option<u64>) -> Option<Self> {
+    fn from_memory_limit(
+        limit: u64,
+        limit_text: String,
+        derive_maxmemory: impl Fn(Derivation) -> Option<u64>,
+    ) -> Option<Self> {
         let usual = Derivation::default();
         Some(Self {
             limit,

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use super::new_file::NewFile;
-use super::questions::say_below;
+use super::questions::print_indented;
 use crate::cli::args::settings_file::SettingsFile;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{normalize, quote_toml};
 
@@ -33,30 +33,32 @@ const DOWNLOAD: &str = "allow-download: ${{ github.event.pull_request.head.repo.
 
 /// Writes the GitHub workflow unless its file exists. `settings_folder` is the folder of plimsoll.toml, relative to the
 /// repository root.
-pub(super) fn write(
+pub(super) fn write_github_workflow(
     file: &NewFile,
     settings: &SettingsFile,
     settings_folder: &Path,
     allows_downloads: bool,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let mut inputs = Vec::new();
     if !settings_folder.as_os_str().is_empty() {
-        inputs.push(format!("paths: {}", quote_toml(&list_paths(settings, settings_folder))));
+        inputs.push(format!("paths: {}", quote_toml(&format_check_path_arguments(settings, settings_folder))));
     }
     inputs.push("# For remote charts and bases; off for pull requests from forks.".to_owned());
     inputs.push(if allows_downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });
     let inputs: String = inputs.iter().map(|line| format!("          {line}\n")).collect();
-    if file.write(&format!("{WORKFLOW}{inputs}"), "checks each pull request")? {
-        say_below("In it, replace OWNER and REVISION with the repository and the tag that you take Plimsoll from.")?;
+    if file.write_unless_exists(&format!("{WORKFLOW}{inputs}"), "checks each pull request")? {
+        print_indented(
+            "In it, replace OWNER and REVISION with the repository and the tag that you take Plimsoll from.",
+        )?;
         if !allows_downloads {
-            say_below("If a Redis comes from a remote chart, also uncomment allow-download.")?;
+            print_indented("If a Redis comes from a remote chart, also uncomment allow-download.")?;
         }
     }
     Ok(())
 }
 
 /// Formats the path arguments of `plimsoll check`, shell-quoted and relative to the repository root.
-pub(super) fn list_paths(settings: &SettingsFile, settings_folder: &Path) -> String {
+pub(super) fn format_check_path_arguments(settings: &SettingsFile, settings_folder: &Path) -> String {
     let mut paths: Vec<PathBuf> = settings.paths.iter().map(|path| normalize(&settings_folder.join(path))).collect();
     // `plimsoll check` searches for plimsoll.toml from its first path, so a path in that file's folder must come first.
     paths.sort_by_key(|path| !path.starts_with(settings_folder));

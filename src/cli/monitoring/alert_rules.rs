@@ -1,6 +1,6 @@
 //! The alerting rules. `docs/reference/alerts.md` lists them, and `tests/it/monitoring` makes each of them fire.
 
-use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, Matcher};
+use super::promql::{LAG_BYTES, LAG_SECONDS, LabelMatcher, MEMORY_RATIO};
 use super::readiness;
 use super::thresholds::Thresholds;
 
@@ -14,7 +14,7 @@ pub(super) struct AlertRule {
     pub(super) name: &'static str,
     pub(super) expression: String,
     /// The rule's `for`: the time for which the expression must be true before the alert fires.
-    pub(super) pending: &'static str,
+    pub(super) for_duration: &'static str,
     pub(super) severity: &'static str,
     pub(super) summary: &'static str,
     /// The alert's `description` annotation, as a Prometheus template.
@@ -22,30 +22,32 @@ pub(super) struct AlertRule {
 }
 
 /// Returns all alerting rules for Redis servers.
-pub(super) fn alert_rules(thresholds: &Thresholds, matchers: &[Matcher]) -> Vec<AlertRule> {
+pub(super) fn build_server_alert_rules(thresholds: &Thresholds, matchers: &[LabelMatcher]) -> Vec<AlertRule> {
     [
-        memory(thresholds),
-        containers(thresholds),
-        traffic(thresholds),
-        replication(thresholds),
-        availability(),
-        workloads(matchers),
-        verdicts(matchers),
-        persistence(),
+        build_memory_alerts(thresholds),
+        build_container_memory_alerts(thresholds),
+        build_traffic_alerts(thresholds),
+        build_replication_alerts(thresholds),
+        build_availability_alerts(),
+        build_pod_readiness_alerts(matchers),
+        build_audit_verdict_alerts(matchers),
+        build_persistence_alerts(),
     ]
     .into_iter()
     .flatten()
     .collect()
 }
 
-fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }: &Thresholds) -> Vec<AlertRule> {
+fn build_memory_alerts(
+    Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }: &Thresholds,
+) -> Vec<AlertRule> {
     let (hits, misses) = ("rate(redis_keyspace_hits_total[15m])", "rate(redis_keyspace_misses_total[15m])");
     let refused = r#"redis_errors_total{err="OOM"}"#;
     vec![
         AlertRule {
             name: "RedisMemoryHigh",
             expression: format!("{MEMORY_RATIO} > {memory_ratio}\nunless {CACHE}"),
-            pending: "10m",
+            for_duration: "10m",
             severity: "warning",
             summary: "Redis is close to its maxmemory",
             description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxmemory. \
@@ -59,7 +61,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
                 and predict_linear(redis_memory_used_bytes[10m], 3600) > redis_memory_max_bytes\n\
                 and on(namespace, job, instance) redis_instance_info{{maxmemory_policy=\"noeviction\"}}"
             ),
-            pending: "2m",
+            for_duration: "2m",
             severity: "warning",
             summary: "A Redis that evicts nothing will be full within an hour",
             description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxmemory, and grows. \
@@ -72,7 +74,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
             expression: format!(
                 "{hits} / ({hits} + {misses} > 10) < {hit_ratio}\nand redis_uptime_in_seconds > 3600\nand {CACHE}"
             ),
-            pending: "30m",
+            for_duration: "30m",
             severity: "warning",
             summary: "A Redis cache misses too often",
             description: "{{ $labels.instance }} has a hit ratio of {{ $value | humanizePercentage }}. \
@@ -81,7 +83,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
         AlertRule {
             name: "RedisEvictingKeys",
             expression: format!("increase(redis_evicted_keys_total[10m]) > {evicted_keys}\nunless {CACHE}"),
-            pending: "0m",
+            for_duration: "0m",
             severity: "warning",
             summary: "Redis evicts keys before they expire",
             description: "{{ $labels.instance }} evicted about {{ $value | humanize }} keys in ten minutes. \
@@ -94,7 +96,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
                 "increase({refused}[10m]) > 0\nor ({refused} unless last_over_time({refused}[1h] offset 10m))\n\
                 and on(namespace, job, instance) redis_up offset 10m == 1"
             ),
-            pending: "0m",
+            for_duration: "0m",
             severity: "critical",
             summary: "Redis refuses writes for lack of memory",
             description: "{{ $labels.instance }} is at its maxmemory and can evict no key. \
@@ -105,7 +107,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
 
 /// Returns the alerts on container memory, which work without a maxmemory. They join the exporter's series by Pod only,
 /// because the `container` label of those series names the exporter's container.
-fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
+fn build_container_memory_alerts(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisMemoryNearLimit",
@@ -116,7 +118,7 @@ fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
                 / max by(namespace, pod, container) (kube_pod_container_resource_limits{{resource=\"memory\"}} > 0) > {limit_ratio}\n\
                 and on(namespace, pod) redis_up"
             ),
-            pending: "2m",
+            for_duration: "2m",
             severity: "critical",
             summary: "Redis is close to its container's memory limit",
             description: "The container {{ $labels.container }} of {{ $labels.namespace }}/{{ $labels.pod }} uses \
@@ -131,7 +133,7 @@ fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
                 and on(namespace, pod, container) kube_pod_container_status_last_terminated_reason{reason=\"OOMKilled\"} == 1\n\
                 and on(namespace, pod) last_over_time(redis_up[1d])"
                 .to_owned(),
-            pending: "0m",
+            for_duration: "0m",
             severity: "critical",
             summary: "Redis was killed for lack of memory",
             description: "The container {{ $labels.container }} of {{ $labels.namespace }}/{{ $labels.pod }} was OOMKilled, \
@@ -140,14 +142,16 @@ fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
     ]
 }
 
-fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
+fn build_traffic_alerts(
+    Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Thresholds,
+) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisClientsSpike",
             expression: format!(
                 "redis_connected_clients > {clients_factor} * avg_over_time(redis_connected_clients[1h] offset 15m) + 50"
             ),
-            pending: "5m",
+            for_duration: "5m",
             severity: "warning",
             summary: "Redis has far more clients than usual",
             description: "{{ $labels.instance }} has {{ $value }} clients. Look for a connection leak with CLIENT LIST.",
@@ -158,7 +162,7 @@ fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Th
             expression: format!(
                 "redis_connected_clients / (redis_max_clients or redis_config_maxclients) > {clients_ratio}"
             ),
-            pending: "5m",
+            for_duration: "5m",
             severity: "warning",
             summary: "Redis is close to its maxclients",
             description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxclients. \
@@ -172,7 +176,7 @@ fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Th
                 "sum by(namespace, job) (rate(redis_commands_processed_total[5m]))\n\
                 < {commands_ratio} * (sum by(namespace, job) (rate(redis_commands_processed_total[1h] offset 15m)) > 20)"
             ),
-            pending: "10m",
+            for_duration: "10m",
             severity: "warning",
             summary: "Redis gets far fewer commands than usual",
             description: "The servers of {{ $labels.job }} process only {{ $value | humanize }} commands a second. \
@@ -181,14 +185,14 @@ fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Th
     ]
 }
 
-fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<AlertRule> {
+fn build_replication_alerts(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisReplicaSilent",
             expression: format!("{LAG_SECONDS} > {lag_seconds}"),
             // The alert fires at once, because the series ends when the master drops a silent replica after
             // `repl-timeout` (60 s by default).
-            pending: "0m",
+            for_duration: "0m",
             severity: "warning",
             summary: "A Redis replica does not acknowledge its master",
             description: "The replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} of {{ $labels.instance }} has been \
@@ -197,7 +201,7 @@ fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<Al
         AlertRule {
             name: "RedisReplicaBehind",
             expression: format!("{LAG_BYTES} > {lag_bytes}"),
-            pending: "2m",
+            for_duration: "2m",
             severity: "warning",
             summary: "A Redis replica lags behind its master",
             description: "The replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} is {{ $value | humanize1024 }}B behind \
@@ -206,7 +210,7 @@ fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<Al
         AlertRule {
             name: "RedisReplicaLinkDown",
             expression: "redis_master_link_up == 0".to_owned(),
-            pending: "2m",
+            for_duration: "2m",
             severity: "warning",
             summary: "A Redis replica is not connected to its master",
             description: "{{ $labels.instance }} does not replicate from {{ $labels.master_host }}, so its data is stale. \
@@ -216,12 +220,12 @@ fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<Al
 }
 
 /// Returns the availability alerts. A dead or hung server has no other metrics, so no other alert would fire for it.
-fn availability() -> Vec<AlertRule> {
+fn build_availability_alerts() -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisDown",
             expression: "redis_up == 0".to_owned(),
-            pending: "2m",
+            for_duration: "2m",
             severity: "critical",
             summary: "Redis is down",
             description: "The exporter of {{ $labels.instance }} can't query its server. \
@@ -231,7 +235,7 @@ fn availability() -> Vec<AlertRule> {
             name: "RedisScrapeFailing",
             // A hung server shows as a failed scrape, because Prometheus times out before the exporter does.
             expression: "up == 0\nand on(namespace, job, instance) last_over_time(redis_up[1d])".to_owned(),
-            pending: "5m",
+            for_duration: "5m",
             severity: "critical",
             summary: "Redis or its exporter does not answer",
             description: "Prometheus can't scrape {{ $labels.instance }}. The server hangs, or the exporter is down.",
@@ -240,7 +244,7 @@ fn availability() -> Vec<AlertRule> {
             name: "RedisSentinelQuorumLost",
             // The `message` label is dropped, so that a new message does not restart the alert's `for` period.
             expression: "min without(message) (redis_sentinel_master_ckquorum_status) == 0".to_owned(),
-            pending: "2m",
+            for_duration: "2m",
             severity: "critical",
             summary: "The Sentinels can't fail over",
             description: "{{ $labels.instance }} reaches too few Sentinels to fail over {{ $labels.master_name }}. \
@@ -249,12 +253,12 @@ fn availability() -> Vec<AlertRule> {
     ]
 }
 
-fn workloads(matchers: &[Matcher]) -> Vec<AlertRule> {
+fn build_pod_readiness_alerts(matchers: &[LabelMatcher]) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisNoReadyPod",
-            expression: readiness::down(matchers),
-            pending: "5m",
+            expression: readiness::build_no_ready_pod_query(matchers),
+            for_duration: "5m",
             severity: "critical",
             summary: "A Redis workload has no ready Pod",
             description: "{{ $labels.namespace }}/{{ $labels.workload }} has no ready Pod. \
@@ -262,8 +266,8 @@ fn workloads(matchers: &[Matcher]) -> Vec<AlertRule> {
         },
         AlertRule {
             name: "RedisPodsNotReady",
-            expression: readiness::degraded(matchers),
-            pending: "10m",
+            expression: readiness::build_partly_ready_query(matchers),
+            for_duration: "10m",
             severity: "warning",
             summary: "A Redis workload lacks ready Pods",
             description: "Some Pods of {{ $labels.namespace }}/{{ $labels.workload }} are missing or not ready. \
@@ -273,12 +277,12 @@ fn workloads(matchers: &[Matcher]) -> Vec<AlertRule> {
 }
 
 /// Returns the alerts on the continuous audit's verdicts, which the audit has already confirmed over several rounds.
-fn verdicts(matchers: &[Matcher]) -> Vec<AlertRule> {
+fn build_audit_verdict_alerts(matchers: &[LabelMatcher]) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisNotServing",
-            expression: readiness::with_verdict("not-serving", matchers),
-            pending: "0m",
+            expression: readiness::build_audit_verdict_query("not-serving", matchers),
+            for_duration: "0m",
             severity: "critical",
             summary: "Clients can't write to Redis",
             description: "{{ $labels.namespace }}/{{ $labels.workload }} does not serve: {{ $labels.reason }}. \
@@ -286,8 +290,8 @@ fn verdicts(matchers: &[Matcher]) -> Vec<AlertRule> {
         },
         AlertRule {
             name: "RedisDegraded",
-            expression: readiness::with_verdict("degraded", matchers),
-            pending: "10m",
+            expression: readiness::build_audit_verdict_query("degraded", matchers),
+            for_duration: "10m",
             severity: "warning",
             summary: "A part of a Redis does not work",
             description: "{{ $labels.namespace }}/{{ $labels.workload }} is degraded: {{ $labels.reason }}. \
@@ -296,12 +300,12 @@ fn verdicts(matchers: &[Matcher]) -> Vec<AlertRule> {
     ]
 }
 
-fn persistence() -> Vec<AlertRule> {
+fn build_persistence_alerts() -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisSnapshotFailing",
             expression: "redis_rdb_last_bgsave_status == 0".to_owned(),
-            pending: "2m",
+            for_duration: "2m",
             severity: "critical",
             summary: "Redis can't save its snapshot",
             description: "The last snapshot of {{ $labels.instance }} failed, so by default it refuses writes. \
@@ -310,7 +314,7 @@ fn persistence() -> Vec<AlertRule> {
         AlertRule {
             name: "RedisAofWriteFailing",
             expression: "redis_aof_last_write_status == 0".to_owned(),
-            pending: "2m",
+            for_duration: "2m",
             severity: "critical",
             summary: "Redis can't write its append-only file",
             description: "{{ $labels.instance }} refuses writes until it can write its append-only file. Check its disk space.",
@@ -324,7 +328,7 @@ fn persistence() -> Vec<AlertRule> {
                 kube_pod_spec_volumes_persistentvolumeclaims_info\n\
                 * on(namespace, pod) group_left() max by(namespace, pod) (redis_memory_used_bytes))"
                 .to_owned(),
-            pending: "15m",
+            for_duration: "15m",
             severity: "warning",
             summary: "A Redis volume has no room for the next snapshot",
             description: "The claim {{ $labels.persistentvolumeclaim }} has {{ $value | humanize1024 }}B free, which may \

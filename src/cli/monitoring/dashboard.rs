@@ -3,10 +3,10 @@
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, narrow};
+use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, add_label_matchers};
 
 /// The label matchers that restrict the server panels to the namespaces and instances selected in the dashboard.
-const CHOSEN: &str = r#"namespace=~"$namespace", instance=~"$instance""#;
+const VARIABLE_MATCHERS: &str = r#"namespace=~"$namespace", instance=~"$instance""#;
 const INSTANCE: &str = "{{instance}}";
 const REPLICA: &str = "{{slave_ip}}:{{slave_port}} of {{instance}}";
 
@@ -193,25 +193,25 @@ const PREVIEWS: &[Panel] = &[
 
 /// The options of `generate dashboard`.
 #[derive(Debug, Args)]
-pub(crate) struct Dashboard {
+pub(crate) struct DashboardCommand {
     /// Print the dashboard for Plimsoll's own webhook instead: its health, and what `enforce` would do.
     #[arg(long)]
     webhook: bool,
 }
 
-impl Dashboard {
+impl DashboardCommand {
     /// Returns the dashboard's JSON model, in the form that Grafana imports and provisions.
-    pub(crate) fn model(&self) -> Value {
+    pub(crate) fn build_grafana_json(&self) -> Value {
         let mut variables =
             vec![json!({"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"})];
         let (uid, title, panels) = if self.webhook {
             let rows = [("Replicas", REPLICAS), ("Reviews", WEBHOOK), ("Preview of enforce", PREVIEWS)];
-            ("plimsoll-webhook", "Plimsoll webhook", lay_out(&rows))
+            ("plimsoll-webhook", "Plimsoll webhook", lay_out_panel_rows(&rows))
         } else {
-            variables.push(label_variable("namespace", "redis_up"));
-            variables.push(label_variable("instance", r#"redis_up{namespace=~"$namespace"}"#));
+            variables.push(build_label_values_variable("namespace", "redis_up"));
+            variables.push(build_label_values_variable("instance", r#"redis_up{namespace=~"$namespace"}"#));
             let rows = [("Redis", SERVERS), ("Plimsoll webhook (all namespaces)", WEBHOOK)];
-            ("plimsoll-redis", "Redis (Plimsoll)", lay_out(&rows))
+            ("plimsoll-redis", "Redis (Plimsoll)", lay_out_panel_rows(&rows))
         };
         json!({
             "uid": uid,
@@ -229,7 +229,7 @@ impl Dashboard {
 }
 
 /// Returns the JSON of the titled rows and their panels, with positions on Grafana's grid.
-fn lay_out(rows: &[(&str, &[Panel])]) -> Vec<Value> {
+fn lay_out_panel_rows(rows: &[(&str, &[Panel])]) -> Vec<Value> {
     let mut panels = Vec::new();
     let mut top = 0;
     for (title, row) in rows {
@@ -252,9 +252,9 @@ impl Panel {
     fn to_json(&self, id: usize, grid_x: usize, grid_y: usize) -> Value {
         let mut targets = Vec::new();
         for (reference, (expression, legend)) in ('A'..='Z').zip(self.queries) {
-            let expression = narrow(expression, CHOSEN);
+            let expression = add_label_matchers(expression, VARIABLE_MATCHERS);
             targets.push(
-                json!({"refId": reference, "datasource": datasource(), "expr": expression, "legendFormat": legend}),
+                json!({"refId": reference, "datasource": build_datasource_reference(), "expr": expression, "legendFormat": legend}),
             );
         }
         json!({
@@ -262,7 +262,7 @@ impl Panel {
             "type": "timeseries",
             "title": self.title,
             "description": self.description,
-            "datasource": datasource(),
+            "datasource": build_datasource_reference(),
             "gridPos": {"x": grid_x, "y": grid_y, "w": PANEL_WIDTH, "h": PANEL_HEIGHT},
             "fieldConfig": {"defaults": {"unit": self.unit, "min": 0}, "overrides": []},
             "targets": targets,
@@ -271,11 +271,11 @@ impl Panel {
 }
 
 /// Returns a Grafana dashboard variable whose choices are the values of `label` in `series`.
-fn label_variable(label: &str, series: &str) -> Value {
+fn build_label_values_variable(label: &str, series: &str) -> Value {
     json!({
         "name": label,
         "type": "query",
-        "datasource": datasource(),
+        "datasource": build_datasource_reference(),
         "query": format!("label_values({series}, {label})"),
         // 2 reloads the values on each change of the time range, because Pods come and go.
         "refresh": 2,
@@ -288,6 +288,6 @@ fn label_variable(label: &str, series: &str) -> Value {
     })
 }
 
-fn datasource() -> Value {
+fn build_datasource_reference() -> Value {
     json!({"type": "prometheus", "uid": "${datasource}"})
 }

@@ -7,5 +7,5 @@ mod promql;
 mod readiness;
 mod thresholds;
 
-pub(super) use self::alerts::Alerts;
-pub(super) use self::dashboard::Dashboard;
+pub(super) use self::alerts::AlertsCommand;
+pub(super) use self::dashboard::DashboardCommand;

@@ -18,15 +18,15 @@ pub(super) const LAG_BYTES: &str = "redis_master_repl_offset - on(namespace, job
 pub(super) const LAG_SECONDS: &str = "redis_connected_slave_lag_seconds{slave_state=\"online\"}";
 
 /// Adds the comma-separated label `matchers` to each Redis exporter metric (`redis_*` and `up`) in `expression`.
-pub(super) fn narrow(expression: &str, matchers: &str) -> String {
+pub(super) fn add_label_matchers(expression: &str, matchers: &str) -> String {
     if matchers.is_empty() {
         return expression.to_owned();
     }
     let mut narrowed = String::new();
     let mut rest = expression;
     while !rest.is_empty() {
-        let (name, after) = rest.split_at(rest.find(|letter| !is_name_letter(letter)).unwrap_or(rest.len()));
-        let (gap, next) = after.split_at(after.find(is_name_letter).unwrap_or(after.len()));
+        let (name, after) = rest.split_at(rest.find(|letter| !is_identifier_char(letter)).unwrap_or(rest.len()));
+        let (gap, next) = after.split_at(after.find(is_identifier_char).unwrap_or(after.len()));
         if !name.starts_with("redis_") && name != "up" {
             narrowed.extend([name, gap]);
         } else if let Some(inside) = gap.strip_prefix('{') {
@@ -39,13 +39,13 @@ pub(super) fn narrow(expression: &str, matchers: &str) -> String {
     narrowed
 }
 
-fn is_name_letter(character: char) -> bool {
+fn is_identifier_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || character == '_'
 }
 
 /// A Prometheus label matcher, such as `namespace="shop"`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Matcher {
+pub(super) struct LabelMatcher {
     label: String,
     operator: &'static str,
     value: String,
@@ -60,17 +60,17 @@ pub(super) enum MatcherError {
     Pattern(String),
 }
 
-impl Matcher {
-    pub(super) fn is_on_namespace(&self) -> bool {
+impl LabelMatcher {
+    pub(super) fn is_for_namespace_label(&self) -> bool {
         self.label == "namespace"
     }
 }
 
-impl FromStr for Matcher {
+impl FromStr for LabelMatcher {
     type Err = MatcherError;
 
     fn from_str(text: &str) -> Result<Self, MatcherError> {
-        let (label, rest) = text.split_at(text.find(|letter| !is_name_letter(letter)).ok_or(MatcherError::Form)?);
+        let (label, rest) = text.split_at(text.find(|letter| !is_identifier_char(letter)).ok_or(MatcherError::Form)?);
         if label.is_empty() || label.starts_with("__") || label.starts_with(|letter: char| letter.is_ascii_digit()) {
             return Err(MatcherError::Form);
         }
@@ -90,7 +90,7 @@ impl FromStr for Matcher {
     }
 }
 
-impl fmt::Display for Matcher {
+impl fmt::Display for LabelMatcher {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         // The escapes of a JSON string are valid in PromQL.
         write!(formatter, "{}{}{}", self.label, self.operator, Value::from(self.value.as_str()))
@@ -105,8 +105,8 @@ mod tests {
     fn narrows_only_the_metrics_of_the_exporter() {
         let expression = r#"up == 0 and rate(redis_errors_total{err="OOM"}[5m]) > kube_x or redis_master_link_up"#;
         let narrowed = r#"up{a="b"} == 0 and rate(redis_errors_total{a="b", err="OOM"}[5m]) > kube_x or redis_master_link_up{a="b"}"#;
-        assert_eq!(narrow(expression, r#"a="b""#), narrowed);
-        assert_eq!(narrow(expression, ""), expression);
+        assert_eq!(add_label_matchers(expression, r#"a="b""#), narrowed);
+        assert_eq!(add_label_matchers(expression, ""), expression);
     }
 
     #[test]
@@ -117,14 +117,14 @@ mod tests {
             (r"job=~redis-\d{1,2}", r#"job=~"redis-\\d{1,2}""#),
             ("team=", r#"team="""#),
         ] {
-            assert_eq!(text.parse::<Matcher>().unwrap().to_string(), written);
+            assert_eq!(text.parse::<LabelMatcher>().unwrap().to_string(), written);
         }
     }
 
     #[test]
     fn refuses_malformed_matchers() {
         for text in ["", "shop", "=shop", "1a=b", "__name__=up", "a.b=c", "a=b,c=d", r#"a="b",c="d""#, "a=~(", "ü=a"] {
-            assert!(text.parse::<Matcher>().is_err(), "{text}");
+            assert!(text.parse::<LabelMatcher>().is_err(), "{text}");
         }
     }
 }

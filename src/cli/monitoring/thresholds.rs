@@ -33,7 +33,7 @@ pub(super) struct Thresholds {
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) lag_seconds: u32,
     /// Alert when a replica is further behind than this amount, such as 16M or 64Mi.
-    #[arg(long, value_name = "AMOUNT", default_value = "16M", value_parser = parse_amount)]
+    #[arg(long, value_name = "AMOUNT", default_value = "16M", value_parser = parse_byte_quantity)]
     pub(super) lag_bytes: u64,
     /// Alert when commands per second fall below this share of their usual rate.
     #[arg(long, value_name = "RATIO", default_value = "0.5", value_parser = parse_ratio)]
@@ -60,7 +60,7 @@ fn parse_factor(text: &str) -> Result<f64, ThresholdError> {
 }
 
 /// Parses a quantity of at least 1000 bytes. The minimum rejects `16m`, which Kubernetes reads as a fraction of a byte.
-fn parse_amount(text: &str) -> Result<u64, ThresholdError> {
+fn parse_byte_quantity(text: &str) -> Result<u64, ThresholdError> {
     let bytes = Quantity::parse(text).ok().and_then(Quantity::bytes);
     bytes.filter(|bytes| *bytes >= 1000).ok_or(ThresholdError::Amount)
 }

@@ -6,14 +6,14 @@ use std::process::ExitCode;
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 
-use super::files::{load_policies, read_policies};
+use super::files::{parse_policy_files, read_policy_file_name_and_text};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::cluster_settings::ClusterSettingsArgs;
 use crate::cli::args::defaults::DefaultsArgs;
 use crate::cli::args::diagnostics::print_diagnostics;
-use crate::cli::args::live::{LiveObjects, LiveScope, add_policies_of};
+use crate::cli::args::live::{ClusterObjectsRead, ClusterWorkloadScope, add_cluster_policies};
 use crate::cli::args::manifests::ManifestArgs;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cli::output::print_report;
 use crate::engine::OwnerRelation;
 use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
@@ -22,9 +22,9 @@ use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, Policies};
 use crate::report::Format;
 
 /// The exit code if a given path is missing or part of the cluster is unreadable, so the report may lack workloads.
-const ABSENT: u8 = 2;
+const EXIT_INCOMPLETE: u8 = 2;
 /// The exit code if no Kubernetes object could be read.
-const NOTHING: u8 = 3;
+const EXIT_NO_OBJECTS: u8 = 3;
 
 /// The arguments of `policy impact`.
 #[derive(Debug, Args)]
@@ -72,48 +72,50 @@ enum Against {
 
 impl ImpactCommand {
     /// Prints how the new policy would treat the workloads differently from the old policy.
-    pub(crate) fn run(mut self) -> Result<ExitCode, Failure> {
-        let new = Source::read(&self.new)?;
-        if matches!(new, Source::NoPolicy) {
-            return Err(Failure::Usage("NEW names a policy; only --old may be `none`".to_owned()));
+    pub(crate) fn run(mut self) -> Result<ExitCode, CliError> {
+        let new = PolicySource::from_argument(&self.new)?;
+        if matches!(new, PolicySource::NoPolicy) {
+            return Err(CliError::Usage("NEW names a policy; only --old may be `none`".to_owned()));
         }
-        let old = self.old.take().map(|old| Source::read(&old)).transpose()?;
+        let old = self.old.take().map(|old| PolicySource::from_argument(&old)).transpose()?;
         match self.against {
-            None => self.measure_manifests(old, &new),
-            Some(Against::Cluster) => self.measure_cluster(old, &new),
+            None => self.report_impact_on_manifests(old, &new),
+            Some(Against::Cluster) => self.report_impact_on_cluster(old, &new),
         }
     }
 
-    fn measure_manifests(self, old: Option<Source>, new: &Source) -> Result<ExitCode, Failure> {
-        let defaults = self.settings.load_defaults(&self.defaults, None);
-        let new = new.load(&defaults)?;
-        let old = old.unwrap_or_else(|| Source::Profile(defaults.profile.clone())).load(&defaults)?;
-        let manifests = ManifestArgs::new(self.paths, self.namespace).read()?;
+    fn report_impact_on_manifests(self, old: Option<PolicySource>, new: &PolicySource) -> Result<ExitCode, CliError> {
+        let defaults = self.settings.resolve_profile_and_ruleset(&self.defaults, None);
+        let new = new.load_policies(&defaults)?;
+        let old = old.unwrap_or_else(|| PolicySource::Profile(defaults.profile.clone())).load_policies(&defaults)?;
+        let manifests = ManifestArgs::new(self.paths, self.namespace).read_manifests()?;
         print_impact(self.output, Change { old, new }, &manifests, None)?;
         Ok(match manifests.objects {
-            0 => ExitCode::from(NOTHING),
-            _ if manifests.absent => ExitCode::from(ABSENT),
+            0 => ExitCode::from(EXIT_NO_OBJECTS),
+            _ if manifests.absent => ExitCode::from(EXIT_INCOMPLETE),
             _ => ExitCode::SUCCESS,
         })
     }
 
-    fn measure_cluster(self, old: Option<Source>, new: &Source) -> Result<ExitCode, Failure> {
-        let scope = LiveScope {
+    fn report_impact_on_cluster(self, old: Option<PolicySource>, new: &PolicySource) -> Result<ExitCode, CliError> {
+        let scope = ClusterWorkloadScope {
             namespaces: Vec::from_iter(self.namespace),
             all_namespaces: self.all_namespaces,
             selector: self.selector.unwrap_or_default(),
         };
-        let LiveObjects { set, unread, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
-        let defaults = self.settings.load_defaults(&self.defaults, installed.map(|installed| installed.defaults));
-        let present = add_policies_of(&set, &load_profile(&defaults)?);
-        let old = old.map(|old| old.load(&defaults)).transpose()?;
-        let new = new.load(&defaults)?;
+        let ClusterObjectsRead { set, unread, namespace, installed, .. } =
+            ClusterObjectsRead::read_from_cluster(&self.cluster, scope)?;
+        let defaults =
+            self.settings.resolve_profile_and_ruleset(&self.defaults, installed.map(|installed| installed.defaults));
+        let present = add_cluster_policies(&set, &load_profile_policies(&defaults)?);
+        let old = old.map(|old| old.load_policies(&defaults)).transpose()?;
+        let new = new.load_policies(&defaults)?;
         // The cluster's exceptions also apply under the new policy, because replacing a policy does not remove them.
         let new = NamedPolicies { policies: new.policies.map(|new| new.with_exceptions_of(&present)), ..new };
         let old =
             old.unwrap_or(NamedPolicies { name: "the policies of the cluster".to_owned(), policies: Some(present) });
         print_impact(self.output, Change { old, new }, &set, Some(ReadScope { namespace }))?;
-        Ok(if unread.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(ABSENT) })
+        Ok(if unread.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_INCOMPLETE) })
     }
 }
 
@@ -123,7 +125,7 @@ fn print_impact(
     policies: Change<NamedPolicies>,
     objects: &ManifestSet,
     scope: Option<ReadScope>,
-) -> Result<(), Failure> {
+) -> Result<(), CliError> {
     let Change { old, new } = policies;
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
@@ -138,45 +140,47 @@ fn print_impact(
 }
 
 /// The source of the old or the new policy. The policy is loaded later, once the installation's settings are known.
-enum Source {
+enum PolicySource {
     NoPolicy,
     Profile(String),
     /// A policy file, as its name and its text.
     File((String, String)),
 }
 
-impl Source {
-    fn read(argument: &str) -> Result<Self, Failure> {
+impl PolicySource {
+    fn from_argument(argument: &str) -> Result<Self, CliError> {
         let path = PathBuf::from(argument);
         if argument == NO_POLICY {
             Ok(Self::NoPolicy)
         } else if ALL_PROFILE_NAMES.contains(&argument) && !path.is_file() {
             Ok(Self::Profile(argument.to_owned()))
         } else if path.exists() {
-            Ok(Self::File(read_policies(&path)?))
+            Ok(Self::File(read_policy_file_name_and_text(&path)?))
         } else {
             let message =
                 format!("there is no file `{argument}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
-            Err(Failure::Usage(message))
+            Err(CliError::Usage(message))
         }
     }
 
-    fn load(&self, defaults: &InstallationDefaults) -> Result<NamedPolicies, Failure> {
+    fn load_policies(&self, defaults: &InstallationDefaults) -> Result<NamedPolicies, CliError> {
         Ok(match self {
             Self::NoPolicy => NamedPolicies { name: "no policy".to_owned(), policies: None },
             Self::Profile(name) => {
-                let policies = load_profile(&InstallationDefaults { profile: name.clone(), ..defaults.clone() })?;
+                let policies =
+                    load_profile_policies(&InstallationDefaults { profile: name.clone(), ..defaults.clone() })?;
                 NamedPolicies { name: format!("profile {name}"), policies: Some(policies) }
             }
             Self::File(file @ (name, _)) => {
-                let policies = load_policies(defaults, std::slice::from_ref(file))?;
+                let policies = parse_policy_files(defaults, std::slice::from_ref(file))?;
                 NamedPolicies { name: format!("policy {name}"), policies: Some(policies) }
             }
         })
     }
 }
 
-fn load_profile(defaults: &InstallationDefaults) -> Result<Policies, Failure> {
-    let policies = Policies::from_installation_defaults(defaults).map_err(|error| Failure::Usage(error.to_string()))?;
+fn load_profile_policies(defaults: &InstallationDefaults) -> Result<Policies, CliError> {
+    let policies =
+        Policies::from_installation_defaults(defaults).map_err(|error| CliError::Usage(error.to_string()))?;
     Ok(policies.at(Timestamp::now()))
 }

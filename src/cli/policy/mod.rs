@@ -10,7 +10,7 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 
-use super::failure::Failure;
+use super::failure::CliError;
 
 /// What is done with policies.
 #[derive(Debug, Subcommand)]
@@ -19,12 +19,12 @@ pub(crate) enum PolicyCommand {
     ///
     /// Every error is printed with its file and line; the exit code is 2 if there is one. Warnings say why an exception does
     /// not count, and leave the exit code 0; some can be given only if the files hold policies too.
-    Check(check::Check),
+    Check(check::PolicyCheckCommand),
     /// Run the cases of a folder against its policies.
     ///
     /// DIR holds policies (*.yaml) and cases: `cases/NAME/expect.yaml` beside the manifests of the case; see
     /// docs/custom-rules.md. The exit code is 1 if a case fails.
-    Test(test::Test),
+    Test(test::PolicyTestCommand),
     /// Compare two policies: which workloads would be denied, patched, restarted or warned, and what it costs.
     ///
     /// The manifests count as stored already, as the old policy would have stored them. The annotation
@@ -35,7 +35,7 @@ pub(crate) enum PolicyCommand {
 }
 
 impl PolicyCommand {
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         match self {
             Self::Check(check) => check.run(),
             Self::Test(test) => test.run(),

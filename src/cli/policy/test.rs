@@ -5,16 +5,16 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::cases::Case;
-use super::files::{list_yaml_files, load_policies, read_policies};
+use super::cases::PolicyTestCase;
+use super::files::{list_yaml_files, parse_policy_files, read_policy_file_name_and_text};
 use crate::cli::args::defaults::DefaultsArgs;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cli::output::print_text;
 use crate::report::CaseResults;
 
 /// The arguments of `policy test`.
 #[derive(Debug, Args)]
-pub(crate) struct Test {
+pub(crate) struct PolicyTestCommand {
     /// The folder with the policies and their `cases`.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
@@ -22,16 +22,16 @@ pub(crate) struct Test {
     defaults: DefaultsArgs,
 }
 
-impl Test {
+impl PolicyTestCommand {
     /// Runs all test cases and prints the results. The exit code is 1 if a case fails.
-    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let files = list_yaml_files(&self.folder, "a folder with policies (*.yaml) and a folder `cases`")?;
-        let files = files.iter().map(|file| read_policies(file)).collect::<Result<Vec<_>, _>>()?;
+        let files = files.iter().map(|file| read_policy_file_name_and_text(file)).collect::<Result<Vec<_>, _>>()?;
         if files.is_empty() {
-            return Err(Failure::Usage(format!("{}: holds no policy (*.yaml)", self.folder.display())));
+            return Err(CliError::Usage(format!("{}: holds no policy (*.yaml)", self.folder.display())));
         }
-        let policies = load_policies(&self.defaults.given().unwrap_or_default(), &files)?;
-        let cases = Case::read_all(&self.folder.join("cases"), &policies)?;
+        let policies = parse_policy_files(&self.defaults.to_defaults_if_any_flag_given().unwrap_or_default(), &files)?;
+        let cases = PolicyTestCase::read_all_in_folder(&self.folder.join("cases"), &policies)?;
         let results = CaseResults { cases: cases.iter().map(|case| case.run(&policies)).collect() };
         print_text(&results)?;
         Ok(if results.failed() == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -9,7 +9,7 @@ use kube::api::{DeleteParams, DynamicObject};
 use kube::{Api, Client};
 
 use crate::cli::args::cluster::{ClusterArgs, block_on};
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cli::manifests::parse_namespace;
 use crate::cli::output::print_bytes;
 use crate::cluster::{ApiError, ListScope, ReadError, api_resource_for_kind, await_request_with_timeout, item_of_list};
@@ -22,7 +22,7 @@ const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The arguments of `report delete`.
 #[derive(Debug, Args)]
-pub(super) struct Delete {
+pub(super) struct DeleteReportsCommand {
     /// The namespace whose reports are deleted; without it that of the context.
     #[arg(short, long, value_name = "NAMESPACE", value_parser = parse_namespace)]
     namespace: Option<String>,
@@ -33,9 +33,9 @@ pub(super) struct Delete {
     cluster: ClusterArgs,
 }
 
-impl Delete {
+impl DeleteReportsCommand {
     /// Deletes the report objects that Plimsoll wrote to the cluster, and prints how many were deleted.
-    pub(super) fn run(self) -> Result<ExitCode, Failure> {
+    pub(super) fn run(self) -> Result<ExitCode, CliError> {
         let deleted = block_on(async {
             let cluster = self.cluster.connect().await?;
             let namespace = self.namespace.clone().unwrap_or(cluster.namespace);
@@ -49,10 +49,10 @@ impl Delete {
                 let reports = match listed.await {
                     Ok(reports) => reports,
                     Err(ReadError::NotFound) => continue,
-                    Err(ReadError::Forbidden) => return Err(Failure::Run(format!("listing {resource} is forbidden"))),
-                    Err(error) => return Err(Failure::Run(format!("{resource} can't be listed: {error}"))),
+                    Err(ReadError::Forbidden) => return Err(CliError::Run(format!("listing {resource} is forbidden"))),
+                    Err(error) => return Err(CliError::Run(format!("{resource} can't be listed: {error}"))),
                 };
-                let deletes = stream::iter(&reports).map(|report| delete(&cluster.client, &kind, report));
+                let deletes = stream::iter(&reports).map(|report| delete_report_object(&cluster.client, &kind, report));
                 deletes.buffer_unordered(CONCURRENT_DELETES).try_collect::<()>().await?;
                 deleted += reports.len();
             }
@@ -63,10 +63,10 @@ impl Delete {
     }
 }
 
-async fn delete(client: &Client, kind: &Kind, report: &ObjectRef) -> Result<(), Failure> {
+async fn delete_report_object(client: &Client, kind: &Kind, report: &ObjectRef) -> Result<(), CliError> {
     let api = Api::<DynamicObject>::namespaced_with(client.clone(), &report.namespace, &api_resource_for_kind(kind));
     match await_request_with_timeout(DELETE_TIMEOUT, api.delete(&report.name, &DeleteParams::default())).await {
         Ok(_) | Err(ApiError::Answered(404)) => Ok(()),
-        Err(error) => Err(Failure::Run(format!("{report} can't be deleted: {error}"))),
+        Err(error) => Err(CliError::Run(format!("{report} can't be deleted: {error}"))),
     }
 }

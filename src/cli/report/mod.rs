@@ -12,11 +12,11 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use self::objects::ReportObjectArgs;
-pub(super) use self::saved::read_report;
-use self::selection::{ONLY_OWN_LABELS, SelectionArgs, lacks_namespace_labels};
+pub(super) use self::saved::read_saved_report;
+use self::selection::{NO_NAMESPACE_LABELS_NOTE, SelectionArgs, lacks_namespace_labels};
 use super::args::diagnostics::print_note;
 use super::args::outputs::OutputArgs;
-use super::failure::Failure;
+use super::failure::CliError;
 use crate::report::{GroupBy, Overview, TrendPoint};
 
 /// The arguments.
@@ -45,53 +45,53 @@ enum Command {
     ///
     /// The exit code is 0 where nothing new or worse fails the run; 11, 12, 13 or 14 where the highest of such findings is
     /// info, low, medium or high; 2 where a file is not a report.
-    Diff(Box<diff::Diff>),
+    Diff(Box<diff::DiffReportsCommand>),
     /// Delete the report objects that `plimsoll audit --watch` wrote.
     ///
     /// Stop the audit first, or it writes them again.
-    Delete(Box<delete::Delete>),
+    Delete(Box<delete::DeleteReportsCommand>),
 }
 
 impl ReportCommand {
     /// Runs the subcommand, or else shows the newest report. Showing a report succeeds whatever its findings are,
     /// because the original run has already reported them.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         match self.command {
             Some(Command::Diff(diff)) => return diff.run(),
             Some(Command::Delete(delete)) => return delete.run(),
             None => {}
         }
-        let outputs = self.outputs.resolve()?;
+        let outputs = self.outputs.validate_into_outputs()?;
         if self.objects.from_cluster && matches!(self.by, GroupBy::Label(_)) {
             let message =
                 "--by label=KEY needs saved findings: the reports of a cluster do not hold the labels of workloads";
-            return Err(Failure::Usage(message.to_owned()));
+            return Err(CliError::Usage(message.to_owned()));
         }
         if self.objects.from_cluster && self.selection.selector.is_some() {
-            return Err(Failure::Usage("-l needs saved findings: the reports of a cluster hold no labels".to_owned()));
+            return Err(CliError::Usage("-l needs saved findings: the reports of a cluster hold no labels".to_owned()));
         }
         let mut reports = Vec::with_capacity(self.files.len());
         for file in &self.files {
-            reports.push(read_report(file)?);
+            reports.push(read_saved_report(file)?);
         }
-        reports.extend(self.objects.read(&self.selection.namespace)?);
+        reports.extend(self.objects.read_cluster_reports_if_requested(&self.selection.namespace)?);
         reports.sort_by_key(|report| report.time);
         // With `-l`, `filter_reports` prints the same note about missing Namespace labels.
         let is_by_label = matches!(self.by, GroupBy::Label(_)) && self.selection.selector.is_none();
         if is_by_label && reports.last().is_some_and(lacks_namespace_labels) {
-            print_note(ONLY_OWN_LABELS.to_owned());
+            print_note(NO_NAMESPACE_LABELS_NOTE.to_owned());
         }
         if !self.objects.from_cluster {
-            self.selection.narrow(&mut reports)?;
+            self.selection.filter_reports(&mut reports)?;
         }
         let trend: Vec<TrendPoint> = TrendPoint::of_all(&reports);
         let Some((newest, earlier)) = reports.split_last() else { return Ok(ExitCode::SUCCESS) };
         let overview = Overview { report: newest, by: self.by, trend: &trend };
-        let mut warnings = earlier.iter().rev().map(|report| newest.compare_runs(report));
+        let mut warnings = earlier.iter().rev().map(|report| newest.list_comparability_warnings(report));
         for warning in warnings.find(|warnings| !warnings.is_empty()).unwrap_or_default() {
             print_note(warning);
         }
-        outputs.write_saved(&overview, earlier.last())?;
+        outputs.write_saved_report(&overview, earlier.last())?;
         Ok(ExitCode::SUCCESS)
     }
 }

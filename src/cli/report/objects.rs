@@ -7,10 +7,10 @@ use jiff::Timestamp;
 
 use crate::cli::args::cluster::{ClusterArgs, block_on};
 use crate::cli::args::diagnostics::print_diagnostics;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::cluster::{ListScope, ReadError};
 use crate::kubernetes::Kind;
-use crate::report::{ObjectReport, SavedReport};
+use crate::report::{PolicyReportObject, SavedReport};
 use crate::yaml::Diagnostic;
 
 /// Which report objects are read.
@@ -28,7 +28,10 @@ pub(super) struct ReportObjectArgs {
 
 impl ReportObjectArgs {
     /// Combines the cluster's current report objects into one report; `None` without `--from-cluster`.
-    pub(super) fn read(&self, namespaces: &[String]) -> Result<Option<SavedReport>, Failure> {
+    pub(super) fn read_cluster_reports_if_requested(
+        &self,
+        namespaces: &[String],
+    ) -> Result<Option<SavedReport>, CliError> {
         if !self.from_cluster {
             return Ok(None);
         }
@@ -43,7 +46,7 @@ impl ReportObjectArgs {
             for namespace in namespaces {
                 let scope = ListScope { namespace, selector: String::new() };
                 for kind in [Kind::REPORT, Kind::POLICY_REPORT] {
-                    match cluster.reader.list(&kind, &scope, ObjectReport::parse_json).await {
+                    match cluster.reader.list(&kind, &scope, PolicyReportObject::parse_json).await {
                         Ok(listed) => {
                             reports.extend(listed);
                             is_read = true;
@@ -69,18 +72,18 @@ impl ReportObjectArgs {
                 .push("no kind of report is installed; docs/continuous-audit.md says how to get them".to_owned());
         }
         if !is_read {
-            return Err(Failure::Run(diagnostics.join("; ")));
+            return Err(CliError::Run(diagnostics.join("; ")));
         }
         if reports.is_empty() {
             let elsewhere = if self.all_namespaces { "" } else { "; -A reads all namespaces" };
             diagnostics.push(format!("there are no reports here: nothing was found, or nothing looked{elsewhere}"));
         }
-        let omitted: usize = reports.iter().map(ObjectReport::left_out).sum();
+        let omitted: usize = reports.iter().map(PolicyReportObject::count_omitted_results).sum();
         if omitted > 0 {
             diagnostics.push(format!("{omitted} findings did not fit into their reports: `plimsoll audit` shows them"));
         }
         let diagnostics = diagnostics.into_iter().map(|message| Diagnostic { message, ..Diagnostic::default() });
         print_diagnostics(&diagnostics.collect::<Vec<_>>());
-        Ok(Some(SavedReport::of_objects(&reports, Timestamp::now())))
+        Ok(Some(SavedReport::from_report_objects(&reports, Timestamp::now())))
     }
 }

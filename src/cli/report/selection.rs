@@ -5,11 +5,11 @@ use kube::core::SelectorExt as _;
 
 use crate::audit::parse_selector;
 use crate::cli::args::diagnostics::print_note;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::kubernetes::to_printable_line;
-use crate::report::{SavedReport, Selection};
+use crate::report::{SavedReport, WorkloadSelection};
 
-pub(super) const ONLY_OWN_LABELS: &str =
+pub(super) const NO_NAMESPACE_LABELS_NOTE: &str =
     "the labels of Namespaces were not saved, so only those of workloads count; -n selects by namespace";
 
 /// The workloads that are shown.
@@ -26,7 +26,7 @@ pub(super) struct SelectionArgs {
 impl SelectionArgs {
     /// Keeps only the selected workloads in `reports`, which are sorted oldest first. Fails if no workload matches,
     /// since an empty report would look clean.
-    pub(super) fn narrow(&self, reports: &mut [SavedReport]) -> Result<(), Failure> {
+    pub(super) fn filter_reports(&self, reports: &mut [SavedReport]) -> Result<(), CliError> {
         let mut criteria = Vec::from_iter(self.selector.clone());
         if !self.namespace.is_empty() {
             criteria.push(format!("namespace {}", self.namespace.join(" or ")));
@@ -35,7 +35,7 @@ impl SelectionArgs {
             return Ok(());
         }
         let selector = parse_selector(self.selector.as_deref().unwrap_or_default());
-        let selector = selector.map_err(|error| Failure::Usage(error.to_string()))?;
+        let selector = selector.map_err(|error| CliError::Usage(error.to_string()))?;
         let mut message = format!("no saved workload has {}", criteria.join(" and "));
         let mut absent = self.namespace.clone();
         for workload in reports.iter().flat_map(|report| &report.workloads) {
@@ -45,13 +45,17 @@ impl SelectionArgs {
         if self.selector.is_some() && reports.iter().all(|report| report.sections.namespace_labels.is_empty()) {
             message.push_str("; the labels of Namespaces were not saved, so try -n");
         }
-        Selection { namespaces: &self.namespace, has_labels: &|labels| selector.matches(labels), words: criteria }
-            .narrow(reports);
+        WorkloadSelection {
+            namespaces: &self.namespace,
+            matches_labels: &|labels| selector.matches(labels),
+            descriptions: criteria,
+        }
+        .filter_reports(reports);
         if reports.iter().all(|report| report.workloads.is_empty() && report.findings.is_empty()) {
-            return Err(Failure::Usage(to_printable_line(&message)));
+            return Err(CliError::Usage(to_printable_line(&message)));
         }
         if lacks_labels {
-            print_note(ONLY_OWN_LABELS.to_owned());
+            print_note(NO_NAMESPACE_LABELS_NOTE.to_owned());
         }
         if !absent.is_empty() {
             print_note(format!("no saved workload has namespace {}", absent.join(" or ")));

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::tally::Tally;
+use super::tally::ReviewCounter;
 use super::verdict;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
 use crate::policy::Policies;
 use crate::report::{
-    ApplyResult, ObjectChange, Remark, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted,
+    ApplyResult, ObjectChange, Remark, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, format_count_with_noun,
 };
 use crate::rules::ruleset::{
     Ruleset, should_run_whole_try_demo_under_ruleset, should_shorten_webhook_messages,
@@ -27,7 +27,7 @@ const RESOURCE: &str = include_str!("resource.yaml");
 const FILE: &str = "release.yaml";
 
 /// Returns the ruleset for the second and third steps of the demo, which use the stricter profile.
-pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
+pub(super) fn choose_demo_ruleset(policies: &Policies) -> Ruleset {
     match policies.newest_ruleset() {
         Some(named) if should_run_whole_try_demo_under_ruleset(Some(named)) => named,
         _ => Ruleset::FIRST,
@@ -35,24 +35,21 @@ pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
 }
 
 /// Runs the three steps of the demo, and records them in `trial`. `policies` applies only to the first step.
-pub(crate) async fn try_release(
-    trial: &mut Trial,
-    policies: Policies,
-    policies_name: &str,
-) -> Result<(), SandboxError> {
-    let (release, mut tally) = (read_objects(RELEASE), Tally::default());
+pub(crate) async fn run_demo(trial: &mut Trial, policies: Policies, policies_name: &str) -> Result<(), SandboxError> {
+    let (release, mut tally) = (parse_objects_in_install_order(RELEASE), ReviewCounter::default());
     let is_brief = should_shorten_webhook_messages(policies.newest_ruleset());
-    let ruleset = Some(choose_ruleset(&policies));
+    let ruleset = Some(choose_demo_ruleset(&policies));
     let profile = if should_try_demo_use_bounded_profile(ruleset) { "bounded" } else { "production" };
     let stricter = Policies::load_profile_with_ruleset(profile, ruleset)
         .map_err(|_| SandboxError::NotLoaded("the second profile"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
     trial.add(TrialEvent::Stage(TrialStage::Release(policies_name.to_owned())));
-    let first = apply_all(&mut cluster, &mut tally, &release).await?;
-    let resources = apply_all(&mut cluster, &mut tally, &read_objects(RESOURCE)).await?;
-    for applied in first.iter().filter(|applied| is_shown(applied, is_brief)) {
-        let mut object = verdict::describe(FILE, applied);
+    let first = apply_objects_to_cluster(&mut cluster, &mut tally, &release).await?;
+    let resources =
+        apply_objects_to_cluster(&mut cluster, &mut tally, &parse_objects_in_install_order(RESOURCE)).await?;
+    for applied in first.iter().filter(|applied| should_show_object(applied, is_brief)) {
+        let mut object = verdict::describe_applied_object(FILE, applied);
         if is_brief && object.change.is_some() {
             let mut unmarked = applied.patched.clone();
             unmarked["metadata"] = applied.received["metadata"].clone();
@@ -61,7 +58,7 @@ pub(crate) async fn try_release(
         trial.object(object);
     }
     for applied in &resources {
-        let mut object = verdict::describe(FILE, applied);
+        let mut object = verdict::describe_applied_object(FILE, applied);
         if is_brief {
             object.change = None;
         }
@@ -70,41 +67,41 @@ pub(crate) async fn try_release(
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
     let mut cluster = Cluster::start(stricter.clone(), BTreeMap::new()).await?;
-    let second = apply_all(&mut cluster, &mut tally, &release).await?;
-    add_later_objects(trial, &second, &first, is_brief);
+    let second = apply_objects_to_cluster(&mut cluster, &mut tally, &release).await?;
+    add_results_without_repeats(trial, &second, &first, is_brief);
 
-    try_fixed_release(trial, &mut tally, stricter, &release, &first).await?;
-    trial.add(tally.end(TrialInput::Release));
+    fix_and_apply_demo_release(trial, &mut tally, stricter, &release, &first).await?;
+    trial.add(tally.build_end_event(TrialInput::Release));
     Ok(())
 }
 
 /// Runs the third step of the demo: fixes the release as a user would, and applies it twice under the stricter profile.
-async fn try_fixed_release(
+async fn fix_and_apply_demo_release(
     trial: &mut Trial,
-    tally: &mut Tally,
+    tally: &mut ReviewCounter,
     stricter_policies: Policies,
     release: &[Value],
     first_results: &[AppliedObject],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
     let is_brief = should_shorten_webhook_messages(stricter_policies.newest_ruleset());
-    let fixed = fix_release(release, should_try_demo_use_bounded_profile(stricter_policies.newest_ruleset()));
+    let fixed = fix_demo_release(release, should_try_demo_use_bounded_profile(stricter_policies.newest_ruleset()));
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
-            trial.object(describe_edit(&ObjectRef::of(after), change));
+            trial.object(describe_manual_edit(&ObjectRef::of(after), change));
         }
     }
     let mut cluster = Cluster::start(stricter_policies, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
-        let applied = apply_all(&mut cluster, tally, &fixed).await?;
-        add_later_objects(trial, &applied, first_results, is_brief);
+        let applied = apply_objects_to_cluster(&mut cluster, tally, &fixed).await?;
+        add_results_without_repeats(trial, &applied, first_results, is_brief);
     }
     Ok(())
 }
 
 /// Returns the output entry that shows a user's manual edit of an object.
-fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
+fn describe_manual_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     TriedObject {
         name: helm_order::kubectl_name(object),
         result: ApplyResult::Edited,
@@ -117,14 +114,19 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
 }
 
 /// Returns false in brief output for an object that the webhook admits without a change or a message.
-fn is_shown(applied: &AppliedObject, is_brief: bool) -> bool {
-    !is_brief || !verdict::passes_unchanged(applied)
+fn should_show_object(applied: &AppliedObject, is_brief: bool) -> bool {
+    !is_brief || !verdict::is_admitted_unchanged_and_silently(applied)
 }
 
 /// Adds the results of the demo's second or third step to `trial`. Warnings are counted instead of listed, because
 /// they would distract from the denial.
-fn add_later_objects(trial: &mut Trial, results: &[AppliedObject], first_results: &[AppliedObject], is_brief: bool) {
-    for applied in results.iter().filter(|applied| is_shown(applied, is_brief)) {
+fn add_results_without_repeats(
+    trial: &mut Trial,
+    results: &[AppliedObject],
+    first_results: &[AppliedObject],
+    is_brief: bool,
+) {
+    for applied in results.iter().filter(|applied| should_show_object(applied, is_brief)) {
         let mut object = verdict::describe_without_repeats(FILE, applied, first_results);
         let mut shown = Vec::new();
         if is_brief {
@@ -135,10 +137,12 @@ fn add_later_objects(trial: &mut Trial, results: &[AppliedObject], first_results
             }
             let hidden = applied.warnings.len() - shown.len();
             if hidden > 0 {
-                object.notes.push(format!("({} not shown here)", counted(hidden, "warning")));
+                object.notes.push(format!("({} not shown here)", format_count_with_noun(hidden, "warning")));
             }
         } else if !object.warnings.is_empty() {
-            object.notes.push(format!("({} not shown here)", counted(object.warnings.len(), "other warning")));
+            object
+                .notes
+                .push(format!("({} not shown here)", format_count_with_noun(object.warnings.len(), "other warning")));
         }
         object.warnings = shown;
         trial.object(object);
@@ -146,7 +150,7 @@ fn add_later_objects(trial: &mut Trial, results: &[AppliedObject], first_results
 }
 
 /// Parses the objects of a built-in YAML file, and sorts them in Helm's install order.
-fn read_objects(yaml: &str) -> Vec<Value> {
+fn parse_objects_in_install_order(yaml: &str) -> Vec<Value> {
     let manifests = Manifests::parse(FILE, yaml);
     let mut objects: Vec<Value> =
         manifests.documents.into_iter().map(|document| Arc::unwrap_or_clone(document.into_value())).collect();
@@ -156,7 +160,7 @@ fn read_objects(yaml: &str) -> Vec<Value> {
 
 /// Edits the demo release as the webhook's denial advises: makes the Service headless and, under the profile
 /// `production`, adds a third Sentinel.
-fn fix_release(release: &[Value], is_bounded_profile: bool) -> Vec<Value> {
+fn fix_demo_release(release: &[Value], is_bounded_profile: bool) -> Vec<Value> {
     let mut fixed = release.to_vec();
     for object in &mut fixed {
         let (field, value) = match object.get("kind").and_then(Value::as_str) {
@@ -171,15 +175,15 @@ fn fix_release(release: &[Value], is_bounded_profile: bool) -> Vec<Value> {
     fixed
 }
 
-async fn apply_all(
+async fn apply_objects_to_cluster(
     cluster: &mut Cluster,
-    tally: &mut Tally,
+    tally: &mut ReviewCounter,
     objects: &[Value],
 ) -> Result<Vec<AppliedObject>, SandboxError> {
     let mut results = Vec::new();
     for object in objects {
         if cluster.asks_about(&ObjectRef::of(object)) {
-            results.push(tally.apply(cluster, object).await?);
+            results.push(tally.apply_and_count_reviews(cluster, object).await?);
         } else {
             cluster.keep(object.clone());
         }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::rendered::Group;
-use super::tally::Tally;
+use super::rendered::ManifestGroup;
+use super::tally::ReviewCounter;
 use super::verdict;
 use crate::kubernetes::{ObjectRef, Snapshot};
 use crate::manifests::{self, Document, ManifestSet};
@@ -17,27 +17,27 @@ use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
 /// The most unchanged objects, or skipped objects, that are listed individually. Above that, only a count is shown.
-const QUIET: usize = 12;
+const MAX_LISTED_OBJECTS: usize = 12;
 
 /// The file that defines an object, and the result of applying the object.
-type Tried = (Arc<str>, AppliedObject);
+type FileAndApplyResult = (Arc<str>, AppliedObject);
 
 /// Applies each group of manifests to its own simulated cluster. Returns false if there were no objects to apply.
-pub(super) async fn try_manifests(
+pub(super) async fn apply_manifests_to_sandbox(
     trial: &mut Trial,
     policies: Policies,
     policies_name: &str,
-    groups: Vec<Group>,
+    groups: Vec<ManifestGroup>,
 ) -> Result<bool, SandboxError> {
     let mut sorted = Vec::new();
-    for Group { mut manifests, source } in groups {
-        for diagnostic in manifests.take_notes().into_iter().chain(find_refused(&manifests.documents)) {
+    for ManifestGroup { mut manifests, source } in groups {
+        for diagnostic in manifests.take_notes().into_iter().chain(find_api_server_rejections(&manifests.documents)) {
             trial.add(TrialEvent::Problem(diagnostic));
         }
         for diagnostic in manifests.diagnostics.into_iter().chain(manifests::name_unjudged(&manifests.unjudged)) {
             trial.add(TrialEvent::Problem(diagnostic));
         }
-        sorted.push((source, sort_objects(manifests.documents)));
+        sorted.push((source, list_objects_in_install_order(manifests.documents)));
     }
     sorted.retain(|(_, objects)| !objects.is_empty());
     if sorted.is_empty() {
@@ -47,10 +47,10 @@ pub(super) async fn try_manifests(
     let objects = sorted.iter().flat_map(|(_, objects)| objects);
     let namespaces: BTreeMap<_, _> = objects.filter_map(|(_, object)| manifests::namespace_labels(object)).collect();
     let labelled = policies.clone().with_namespaces(namespaces.clone());
-    for diagnostic in sorted.iter().flat_map(|(_, objects)| find_missing_labels(&labelled, objects)) {
+    for diagnostic in sorted.iter().flat_map(|(_, objects)| find_missing_namespace_labels(&labelled, objects)) {
         trial.add(TrialEvent::Problem(diagnostic));
     }
-    let (mut tally, mut all_results) = (Tally::default(), Vec::new());
+    let (mut tally, mut all_results) = (ReviewCounter::default(), Vec::new());
     // Counts the objects for which no webhook is registered. They are only stored, so that the webhook can look them
     // up.
     let mut unreviewed_by_kind = BTreeMap::new();
@@ -66,32 +66,32 @@ pub(super) async fn try_manifests(
         for (file, object) in objects {
             let name = ObjectRef::of(&object);
             if cluster.asks_about(&name) {
-                tried.push((file, tally.apply(&mut cluster, &object).await?));
+                tried.push((file, tally.apply_and_count_reviews(&mut cluster, &object).await?));
             } else {
                 *unreviewed_by_kind.entry(name.kind).or_insert(0) += 1;
                 cluster.keep(object);
             }
         }
-        add_verdicts(trial, &tried);
+        add_verdicts_to_trial(trial, &tried);
         all_results.extend(tried);
     }
     if !unreviewed_by_kind.is_empty() {
         trial.add(TrialEvent::NotReviewed(unreviewed_by_kind));
     }
-    trial.add(TrialEvent::Counted(count_results(&all_results)));
-    trial.add(tally.end(TrialInput::Manifests));
+    trial.add(TrialEvent::Counted(count_admission_results(&all_results)));
+    trial.add(tally.build_end_event(TrialInput::Manifests));
     Ok(true)
 }
 
 /// Finds the values in workloads that a real API server would reject before it calls any webhook.
-fn find_refused(documents: &[Document]) -> Vec<Diagnostic> {
+fn find_api_server_rejections(documents: &[Document]) -> Vec<Diagnostic> {
     let set = ManifestSet::of_documents(documents.to_vec());
     let workloads = set.workloads();
     [manifests::find_wrong_types(&workloads), manifests::find_misplaced(&workloads)].concat()
 }
 
 /// Returns diagnostics for namespaces whose labels the policies need but the manifests don't provide.
-fn find_missing_labels(policies: &Policies, objects: &[(Arc<str>, Value)]) -> Vec<Diagnostic> {
+fn find_missing_namespace_labels(policies: &Policies, objects: &[(Arc<str>, Value)]) -> Vec<Diagnostic> {
     let empty_inventory = Snapshot::new();
     let mut workloads = Vec::new();
     for (file, object) in objects {
@@ -102,10 +102,10 @@ fn find_missing_labels(policies: &Policies, objects: &[(Arc<str>, Value)]) -> Ve
 }
 
 /// Returns the Kubernetes objects among the documents, each with its file, in Helm's install order.
-fn sort_objects(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
+fn list_objects_in_install_order(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
     let mut objects = Vec::new();
     for document in documents {
-        if is_object(document.value()) {
+        if is_kubernetes_object(document.value()) {
             let file = Arc::clone(&document.file);
             let mut value = Arc::unwrap_or_clone(document.into_value());
             helm_order::set_default_namespace(&mut value);
@@ -116,7 +116,7 @@ fn sort_objects(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
     objects
 }
 
-fn is_object(value: &Value) -> bool {
+fn is_kubernetes_object(value: &Value) -> bool {
     let mut texts =
         ["/apiVersion", "/kind", "/metadata/name"].iter().map(|pointer| value.pointer(pointer).and_then(Value::as_str));
     texts.all(|text| text.is_some_and(|text| !text.is_empty()))
@@ -124,20 +124,20 @@ fn is_object(value: &Value) -> bool {
 
 /// Adds the verdict of each object to `trial`, in order. Unchanged objects and objects that skipped the webhook are
 /// only counted if there are many.
-fn add_verdicts(trial: &mut Trial, results: &[Tried]) {
-    let unchanged = results.iter().filter(|(_, applied)| verdict::passes_unchanged(applied)).count();
+fn add_verdicts_to_trial(trial: &mut Trial, results: &[FileAndApplyResult]) {
+    let unchanged = results.iter().filter(|(_, applied)| verdict::is_admitted_unchanged_and_silently(applied)).count();
     let skip_reasons: Vec<&str> = results.iter().filter_map(|(_, applied)| applied.kept_away.as_deref()).collect();
     for (file, applied) in results {
-        let is_counted = (unchanged > QUIET && verdict::passes_unchanged(applied))
-            || (skip_reasons.len() > QUIET && applied.kept_away.is_some());
+        let is_counted = (unchanged > MAX_LISTED_OBJECTS && verdict::is_admitted_unchanged_and_silently(applied))
+            || (skip_reasons.len() > MAX_LISTED_OBJECTS && applied.kept_away.is_some());
         if !is_counted {
-            trial.object(verdict::describe(file, applied));
+            trial.object(verdict::describe_applied_object(file, applied));
         }
     }
-    if unchanged > QUIET {
+    if unchanged > MAX_LISTED_OBJECTS {
         trial.add(TrialEvent::PassedUnchanged(unchanged));
     }
-    if skip_reasons.len() > QUIET {
+    if skip_reasons.len() > MAX_LISTED_OBJECTS {
         let mut reasons = BTreeMap::new();
         for reason in skip_reasons {
             *reasons.entry(reason.to_owned()).or_default() += 1;
@@ -146,7 +146,7 @@ fn add_verdicts(trial: &mut Trial, results: &[Tried]) {
     }
 }
 
-fn count_results(results: &[Tried]) -> TrialCounts {
+fn count_admission_results(results: &[FileAndApplyResult]) -> TrialCounts {
     let mut counts = TrialCounts::default();
     for (_, applied) in results {
         let is_refused = applied.refusal.is_some();

@@ -15,58 +15,64 @@ use clap::Args;
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
 use super::args::settings::Settings;
-use super::failure::Failure;
+use super::failure::CliError;
 use super::output::print_text;
-use crate::report::{Trial, TrialStory};
+use crate::report::{Trial, TrialWithSettings};
 use crate::rules::ruleset::should_use_settings_file_in_try_audit_and_adopt;
 
 /// The exit code if the input contains no Kubernetes object.
-const NOTHING: u8 = 3;
+const EXIT_NO_OBJECTS: u8 = 3;
 const PATHS_HELP: &str =
     "Manifests, overlays and charts to try instead of the built-in release: files, folders, or `-` for standard input";
 
 /// What to try.
 #[derive(Debug, Args)]
 #[command(mut_arg("paths", |paths| paths.help(PATHS_HELP)))]
-pub(crate) struct Try {
+pub(crate) struct TryCommand {
     #[command(flatten)]
     input: ProjectArgs,
     #[command(flatten)]
     policies: PolicyArgs,
 }
 
-impl Try {
+impl TryCommand {
     /// Sends the objects to a local webhook and prints the results. The exit code is 0 whatever the verdicts are, and 3
     /// if there are no objects.
-    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
-        let settings = if self.input.names_paths() { self.input.load_settings()? } else { Settings::default() };
+    pub(crate) fn run(self) -> Result<ExitCode, CliError> {
+        let settings = if self.input.has_path_arguments() { self.input.load_settings()? } else { Settings::default() };
         let is_shared = should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset);
-        let policy_args = if is_shared { self.policies.with_settings(&settings)? } else { self.policies.clone() };
-        let policies = policy_args.load()?;
+        let policy_args =
+            if is_shared { self.policies.with_defaults_from_settings(&settings)? } else { self.policies.clone() };
+        let policies = policy_args.load_policies()?;
         // Each of the demo's three steps prints its own settings, so the demo needs only the name of the policies.
-        let policies_name =
-            if self.input.names_paths() { settings.trace(&policies).describe() } else { policy_args.name() };
-        let demo_ruleset = demo::choose_ruleset(&policies);
+        let policies_name = if self.input.has_path_arguments() {
+            settings.run_settings_with_their_sources(&policies).describe_profile_and_policies()
+        } else {
+            policy_args.describe_policy_source()
+        };
+        let demo_ruleset = demo::choose_demo_ruleset(&policies);
         let mut trial = Trial::default();
         let mut manifests = None;
-        if self.input.names_paths() {
-            manifests = Some(rendered::read_groups(&mut trial, &self.input, &settings, &policies)?);
+        if self.input.has_path_arguments() {
+            manifests = Some(rendered::read_and_render_manifest_groups(&mut trial, &self.input, &settings, &policies)?);
         }
         hide_panic_messages();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
+        let runtime = runtime.map_err(|error| CliError::Run(format!("can't start threads: {error}")))?;
         let tried = runtime.block_on(async {
             match manifests {
-                Some(manifests) => manifests::try_manifests(&mut trial, policies, &policies_name, manifests).await,
-                None => demo::try_release(&mut trial, policies, &policies_name).await.map(|()| true),
+                Some(manifests) => {
+                    manifests::apply_manifests_to_sandbox(&mut trial, policies, &policies_name, manifests).await
+                }
+                None => demo::run_demo(&mut trial, policies, &policies_name).await.map(|()| true),
             }
         });
-        let options = policy_args.repeat_given(&settings.given);
-        print_text(&TrialStory { trial: &trial, demo_ruleset, options: &options })?;
+        let options = policy_args.format_as_cli_options_with_file_overrides(&settings.given);
+        print_text(&TrialWithSettings { trial: &trial, demo_ruleset, options: &options })?;
         match tried {
             Ok(true) => Ok(ExitCode::SUCCESS),
-            Ok(false) => Ok(ExitCode::from(NOTHING)),
-            Err(error) => Err(Failure::Run(error.to_string())),
+            Ok(false) => Ok(ExitCode::from(EXIT_NO_OBJECTS)),
+            Err(error) => Err(CliError::Run(error.to_string())),
         }
     }
 }

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use crate::cli::args::project::ProjectArgs;
 use crate::cli::args::settings::Settings;
-use crate::cli::failure::Failure;
+use crate::cli::failure::CliError;
 use crate::manifests::{ManifestSet, Manifests, MessageLevel};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialEvent};
 
 /// Objects that are applied to one simulated cluster. Each overlay gets its own group, because two overlays may use the
 /// same name for different objects.
-pub(super) struct Group {
+pub(super) struct ManifestGroup {
     pub(super) manifests: Manifests,
     /// The file of the overlay, chart or release; `None` for the plain manifests.
     pub(super) source: Option<Arc<str>>,
@@ -19,25 +19,25 @@ pub(super) struct Group {
 
 /// Reads and renders the paths on the command line, and adds to `trial` a problem for each input that can't be
 /// rendered.
-pub(super) fn read_groups(
+pub(super) fn read_and_render_manifest_groups(
     trial: &mut Trial,
     args: &ProjectArgs,
     settings: &Settings,
     policies: &Policies,
-) -> Result<Vec<Group>, Failure> {
-    let input = args.resolve(settings)?;
-    let (project, mut plain) = input.read_to_apply(settings)?;
+) -> Result<Vec<ManifestGroup>, CliError> {
+    let input = args.resolve_input(settings)?;
+    let (project, mut plain) = input.read_project_and_plain_manifests(settings)?;
     let patches = project.patches.describe(project.sets());
     let unjudged = project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Warning, MessageLevel::Error]);
     for diagnostic in [&project.overlays.notes, &patches, &unjudged].into_iter().flatten() {
         trial.add(TrialEvent::Problem(diagnostic.clone()));
     }
     plain.fill_namespaces(input.options.namespace.as_deref());
-    let mut groups = vec![Group { manifests: plain, source: None }];
+    let mut groups = vec![ManifestGroup { manifests: plain, source: None }];
     let with_redis = project.renderings.into_iter().filter(|set| !set.workloads_under(Some(policies)).is_empty());
     for manifests in with_redis.map(ManifestSet::into_manifests) {
         let source = manifests.documents.first().map(|document| Arc::clone(&document.file));
-        groups.push(Group { manifests, source });
+        groups.push(ManifestGroup { manifests, source });
     }
     // If no objects were found, report the sources that were skipped for lack of Redis: the user may have meant them.
     if groups.iter().all(|group| group.manifests.documents.is_empty()) {

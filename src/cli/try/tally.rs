@@ -9,23 +9,27 @@ use crate::sandbox::{AppliedObject, Cluster, SandboxError};
 
 /// The number and the total duration of the admission reviews sent so far.
 #[derive(Default)]
-pub(crate) struct Tally {
+pub(crate) struct ReviewCounter {
     reviews: usize,
-    took: Duration,
+    duration: Duration,
 }
 
-impl Tally {
+impl ReviewCounter {
     /// Applies an object to the simulated cluster, and adds the number and duration of its reviews to the totals.
-    pub(crate) async fn apply(&mut self, cluster: &mut Cluster, object: &Value) -> Result<AppliedObject, SandboxError> {
+    pub(crate) async fn apply_and_count_reviews(
+        &mut self,
+        cluster: &mut Cluster,
+        object: &Value,
+    ) -> Result<AppliedObject, SandboxError> {
         let (duration_before, reviews_before) = (cluster.took(), cluster.reviews());
         let applied = cluster.apply(object).await?;
-        self.took += cluster.took().saturating_sub(duration_before);
+        self.duration += cluster.took().saturating_sub(duration_before);
         self.reviews += cluster.reviews() - reviews_before;
         Ok(applied)
     }
 
     /// Returns the final event of a `plimsoll try` run, with the number and the duration of its reviews.
-    pub(crate) fn end(&self, input: TrialInput) -> TrialEvent {
-        TrialEvent::Ended { tried: input, reviews: self.reviews, took: self.took }
+    pub(crate) fn build_end_event(&self, input: TrialInput) -> TrialEvent {
+        TrialEvent::Ended { tried: input, reviews: self.reviews, took: self.duration }
     }
 }

@@ -5,14 +5,14 @@ use crate::report::{ApplyResult, Denial, ObjectChange, Remark, StoredAs, TriedOb
 use crate::sandbox::{AppliedObject, helm_order};
 
 /// Returns true if the webhook admitted the object without a change, a warning or a note.
-pub(crate) fn passes_unchanged(applied: &AppliedObject) -> bool {
+pub(crate) fn is_admitted_unchanged_and_silently(applied: &AppliedObject) -> bool {
     let is_silent = applied.warnings.is_empty() && applied.notes.is_empty() && applied.kept_away.is_none();
     is_silent && applied.refusal.is_none() && applied.received == applied.patched
 }
 
 /// Returns the full output for an applied object, with its warnings and its denial or changes.
-pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
-    let mut object = describe_result(applied);
+pub(crate) fn describe_applied_object(file: &str, applied: &AppliedObject) -> TriedObject {
+    let mut object = describe_result_without_details(applied);
     object.warnings.clone_from(&applied.warnings);
     object.denial = describe_denial(file, applied);
     if object.denial.is_none() {
@@ -29,10 +29,11 @@ pub(crate) fn describe_without_repeats(
     applied: &AppliedObject,
     earlier_results: &[AppliedObject],
 ) -> TriedObject {
-    let mut object = describe_result(applied);
+    let mut object = describe_result_without_details(applied);
     let before = earlier_results.iter().find(|other| other.object == applied.object);
     let known = before.map_or(&[][..], |before| &before.warnings);
-    let has_same_changes = before.is_some_and(|before| collect_changes(before) == collect_changes(applied));
+    let has_same_changes =
+        before.is_some_and(|before| list_webhook_patch_operations(before) == list_webhook_patch_operations(applied));
     // With identical fixes, warnings count as repeated even if their text differs, since they may cite other replica
     // counts.
     let is_repeated = has_same_changes && applied.refusal.is_none() && applied.warnings.len() <= known.len();
@@ -44,25 +45,25 @@ pub(crate) fn describe_without_repeats(
     let known_warnings = applied.warnings.len() - object.warnings.len();
     object.denial = describe_denial(file, applied);
     if object.denial.is_some() {
-        object.remark = remark_repeated(known_warnings, 0);
+        object.remark = build_repeated_output_remark(known_warnings, 0);
     } else if applied.received == applied.patched {
         // The webhook changed nothing, so there is no remark or diff to show.
-    } else if stored_as(applied) == StoredAs::Unchanged {
+    } else if compare_with_stored_object(applied) == StoredAs::Unchanged {
         object.remark = Some(Remark::ChangesStored);
     } else if has_same_changes {
-        object.remark = remark_repeated(known_warnings, collect_changes(applied).len());
+        object.remark = build_repeated_output_remark(known_warnings, list_webhook_patch_operations(applied).len());
     } else {
-        object.remark = remark_repeated(known_warnings, 0);
+        object.remark = build_repeated_output_remark(known_warnings, 0);
         object.change = ObjectChange::between(&applied.received, &applied.patched);
     }
     object
 }
 
 /// Returns the output for an applied object with only its name, its result and its notes on what could not be reviewed.
-fn describe_result(applied: &AppliedObject) -> TriedObject {
+fn describe_result_without_details(applied: &AppliedObject) -> TriedObject {
     TriedObject {
         name: helm_order::kubectl_name(&applied.object),
-        result: apply_result(applied),
+        result: classify_apply_result(applied),
         notes: applied.notes.clone(),
         warnings: Vec::new(),
         remark: None,
@@ -71,15 +72,15 @@ fn describe_result(applied: &AppliedObject) -> TriedObject {
     }
 }
 
-fn apply_result(applied: &AppliedObject) -> ApplyResult {
+fn classify_apply_result(applied: &AppliedObject) -> ApplyResult {
     if let Some(reason) = &applied.kept_away {
         return ApplyResult::KeptAway(reason.clone());
     }
     if applied.refusal.is_some() {
         return ApplyResult::Refused;
     }
-    let stored = stored_as(applied);
-    let effect = if passes_unchanged(applied) {
+    let stored = compare_with_stored_object(applied);
+    let effect = if is_admitted_unchanged_and_silently(applied) {
         WebhookEffect::None
     } else if applied.received == applied.patched {
         WebhookEffect::Reported
@@ -91,7 +92,7 @@ fn apply_result(applied: &AppliedObject) -> ApplyResult {
     ApplyResult::Stored(stored, effect)
 }
 
-fn stored_as(applied: &AppliedObject) -> StoredAs {
+fn compare_with_stored_object(applied: &AppliedObject) -> StoredAs {
     match &applied.old {
         None => StoredAs::Created,
         Some(old) if **old == applied.patched => StoredAs::Unchanged,
@@ -105,10 +106,10 @@ fn describe_denial(file: &str, applied: &AppliedObject) -> Option<Denial> {
 }
 
 /// Returns a remark with the numbers of warnings and changes that are omitted as repeats; `None` if both are zero.
-fn remark_repeated(warning_count: usize, change_count: usize) -> Option<Remark> {
+fn build_repeated_output_remark(warning_count: usize, change_count: usize) -> Option<Remark> {
     (warning_count + change_count > 0).then_some(Remark::Repeated { warnings: warning_count, changes: change_count })
 }
 
-fn collect_changes(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
+fn list_webhook_patch_operations(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
     patch::diff(&applied.received, &applied.patched)
 }

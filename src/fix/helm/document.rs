@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::masked::Masked;
-use super::tree::{Assignment, below, find, set};
+use super::masked::MaskedText;
+use super::tree::{ValueAssignment, append_keys_to_pointer, find_non_null_value, set_value_creating_parents};
 use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
 
@@ -13,7 +13,7 @@ use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split
 const DASH_INDENT: usize = 2;
 
 /// Parses a text that contains one YAML document; `Value::Null` if it has only comments.
-pub(super) fn parse(text: &str) -> Option<Value> {
+pub(super) fn parse_single_yaml_document(text: &str) -> Option<Value> {
     let mut document = Value::Null;
     for part in split_parts(text.as_bytes()) {
         let read = read_part(&Arc::from(""), text.as_bytes(), part);
@@ -31,49 +31,60 @@ pub(super) fn parse(text: &str) -> Option<Value> {
 }
 
 /// Reads the Helm values at `at` in a YAML document; `Value::Null` if there are none yet.
-pub(super) fn read_values(document: &str, at: &Pointer) -> Option<Value> {
-    let masked = Masked::of_values(document)?;
-    let values = match find(&parse(&masked.text)?, at) {
-        Some(Value::String(text)) => parse(text)?,
+pub(super) fn read_values_at(document: &str, at: &Pointer) -> Option<Value> {
+    let masked = MaskedText::mask_values_placeholders(document)?;
+    let values = match find_non_null_value(&parse_single_yaml_document(&masked.text)?, at) {
+        Some(Value::String(text)) => parse_single_yaml_document(text)?,
         other => other.cloned().unwrap_or_default(),
     };
-    (values.is_object() || values.is_null()).then(|| masked.unmask_value(&values))
+    (values.is_object() || values.is_null()).then(|| masked.restore_actions_in_value(&values))
 }
 
 /// Returns the YAML document with `assignments` made in the Helm values at `at`.
-pub(super) fn write_values(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
-    let masked = Masked::of_values(document)?;
-    Some(masked.unmask(&edit_yaml(&masked.text, at, assignments)?))
+pub(super) fn set_values_at(document: &str, at: &Pointer, assignments: &[ValueAssignment]) -> Option<String> {
+    let masked = MaskedText::mask_values_placeholders(document)?;
+    Some(masked.restore_actions_in_text(&apply_assignments_to_yaml(&masked.text, at, assignments)?))
 }
 
 /// Sets values, and expands each YAML alias that would otherwise change with them, so that it keeps its old value.
-pub(super) fn write_values_apart(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
-    let mut wanted = read_values(document, at)?;
+pub(super) fn set_values_without_changing_aliases(
+    document: &str,
+    at: &Pointer,
+    assignments: &[ValueAssignment],
+) -> Option<String> {
+    let mut wanted = read_values_at(document, at)?;
     for (path, value) in assignments {
-        set(&mut wanted, path, value.clone())?;
+        set_value_creating_parents(&mut wanted, path, value.clone())?;
     }
-    let edited = write_values(document, at, assignments)?;
+    let edited = set_values_at(document, at, assignments)?;
     let mut restored = Vec::new();
-    for place in list_differing_fields(&wanted, &read_values(&edited, at)?) {
-        restored.push(place.ancestors().find_map(|above| Some((above.clone(), find(&wanted, &above)?.clone())))?);
+    for place in list_differing_fields(&wanted, &read_values_at(&edited, at)?) {
+        restored.push(
+            place.ancestors().find_map(|above| Some((above.clone(), find_non_null_value(&wanted, &above)?.clone())))?,
+        );
     }
-    if restored.is_empty() { Some(edited) } else { write_values(&edited, at, &restored) }
+    if restored.is_empty() { Some(edited) } else { set_values_at(&edited, at, &restored) }
 }
 
 /// Returns `text` with `assignments` made below `at`, verified by parsing it again. Assigning null removes a key. YAML
 /// aliases below `at` change together with their anchors.
-pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
-    let old = parse(text)?;
-    let assignments: Vec<Assignment> = match find(&old, at) {
-        Some(Value::String(inner)) => vec![(at.clone(), edit_yaml(inner, &Pointer::root(), assignments)?.into())],
-        _ => assignments.iter().map(|(path, value)| (below(at, path.segments()), value.clone())).collect(),
+pub(super) fn apply_assignments_to_yaml(text: &str, at: &Pointer, assignments: &[ValueAssignment]) -> Option<String> {
+    let old = parse_single_yaml_document(text)?;
+    let assignments: Vec<ValueAssignment> = match find_non_null_value(&old, at) {
+        Some(Value::String(inner)) => {
+            vec![(at.clone(), apply_assignments_to_yaml(inner, &Pointer::root(), assignments)?.into())]
+        }
+        _ => assignments
+            .iter()
+            .map(|(path, value)| (append_keys_to_pointer(at, path.segments()), value.clone()))
+            .collect(),
     };
     let mut new = old.clone();
     for (path, value) in &assignments {
         if value.is_null() {
             new.pointer_mut(path.parent()?.as_str())?.as_object_mut()?.shift_remove(&path.segments().last()?);
         } else {
-            set(&mut new, path, value.clone())?;
+            set_value_creating_parents(&mut new, path, value.clone())?;
         }
     }
     let edited = if old.is_null() {
@@ -82,8 +93,9 @@ pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) ->
     } else {
         edit_with_aliases(text, &[Change { keys: Vec::new(), old: &old, new: &new }]).ok()?
     };
-    let read = parse(&edited)?;
-    let is_right = assignments.iter().all(|(path, value)| find(&read, path).unwrap_or(&Value::Null) == value)
-        && list_differing_fields(&new, &read).iter().all(|place| place.is_within(at));
+    let read = parse_single_yaml_document(&edited)?;
+    let is_right =
+        assignments.iter().all(|(path, value)| find_non_null_value(&read, path).unwrap_or(&Value::Null) == value)
+            && list_differing_fields(&new, &read).iter().all(|place| place.is_within(at));
     is_right.then_some(edited)
 }

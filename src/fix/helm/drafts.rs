@@ -7,60 +7,69 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use super::unwritable::Unwritable;
+use super::unwritable::UnwritableReason;
 use crate::fix::file::EditedFile;
-use crate::fix::sealed::find_owner;
+use crate::fix::sealed::find_reason_not_to_edit_file;
 use crate::manifests::read_file;
 use crate::yaml;
 
 /// A values file or chart file with its unedited content on disk.
-pub(super) struct SourceFile {
+pub(super) struct HelmSourceFile {
     pub(super) name: Arc<str>,
-    pub(super) real: PathBuf,
+    pub(super) canonical_path: PathBuf,
     pub(super) text: String,
     bytes: Vec<u8>,
     /// The reason why the file must not be edited, if any.
-    pub(super) lock: Option<Unwritable>,
+    pub(super) read_only_reason: Option<UnwritableReason>,
 }
 
 /// A cache that reads each source file only once.
-pub(super) struct SourceFiles<'a> {
+pub(super) struct SourceFileCache<'a> {
     /// The canonical paths of the YAML files that the user asked to fix.
-    named: &'a BTreeSet<PathBuf>,
-    read: RefCell<BTreeMap<PathBuf, Rc<SourceFile>>>,
+    editable_paths: &'a BTreeSet<PathBuf>,
+    read: RefCell<BTreeMap<PathBuf, Rc<HelmSourceFile>>>,
 }
 
-impl<'a> SourceFiles<'a> {
+impl<'a> SourceFileCache<'a> {
     pub(super) fn new(editable_paths: &'a BTreeSet<PathBuf>) -> Self {
         Self { editable_paths, read: RefCell::default() }
     }
 
-    pub(super) fn open(&self, name: &Arc<str>) -> Option<Rc<SourceFile>> {
+    pub(super) fn read_cached(&self, name: &Arc<str>) -> Option<Rc<HelmSourceFile>> {
         let canonical_path = fs::canonicalize(&**name).ok().filter(|canonical_path| canonical_path.is_file())?;
         if let Some(file) = self.read.borrow().get(&canonical_path) {
             return Some(Rc::clone(file));
         }
         let bytes = read_file(&canonical_path).ok()?;
         let (text, _) = yaml::decode(bytes.clone()).ok()?;
-        let lock = match find_owner(name, &canonical_path, &text) {
-            Some(cause) => Some(Unwritable::Sealed(Arc::clone(name), Rc::new(cause))),
-            None => (!self.is_named(&canonical_path)).then(|| Unwritable::NotNamed(Arc::clone(name))),
+        let lock = match find_reason_not_to_edit_file(name, &canonical_path, &text) {
+            Some(cause) => Some(UnwritableReason::Sealed(Arc::clone(name), Rc::new(cause))),
+            None => {
+                (!self.is_among_files_to_fix(&canonical_path)).then(|| UnwritableReason::NotNamed(Arc::clone(name)))
+            }
         };
-        let file = Rc::new(SourceFile { name: Arc::clone(name), real: canonical_path.clone(), text, bytes, lock });
+        let file = Rc::new(HelmSourceFile {
+            name: Arc::clone(name),
+            canonical_path: canonical_path.clone(),
+            text,
+            bytes,
+            read_only_reason: lock,
+        });
         self.read.borrow_mut().insert(canonical_path, Rc::clone(&file));
         Some(file)
     }
 
     /// Returns true if the user asked to fix this file. A non-YAML file, such as a chart's `redis.conf`, is never
     /// listed by the file search, so it counts if its Chart.yaml does.
-    fn is_named(&self, canonical_path: &Path) -> bool {
+    fn is_among_files_to_fix(&self, canonical_path: &Path) -> bool {
         let is_yaml = canonical_path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
-        self.named.contains(canonical_path)
-            || (!is_yaml && canonical_path.ancestors().any(|folder| self.named.contains(&folder.join("Chart.yaml"))))
+        self.editable_paths.contains(canonical_path)
+            || (!is_yaml
+                && canonical_path.ancestors().any(|folder| self.editable_paths.contains(&folder.join("Chart.yaml"))))
     }
 
     /// Returns the edited files with their old and new content; `None` if a new text can't use its file's encoding.
-    pub(super) fn finish(&self, drafts: &Drafts) -> Option<Vec<EditedFile>> {
+    pub(super) fn list_edited_files(&self, drafts: &EditedTexts) -> Option<Vec<EditedFile>> {
         let mut edited = Vec::new();
         for (canonical_path, new_text) in &drafts.0 {
             let file = Rc::clone(self.read.borrow().get(canonical_path)?);
@@ -79,21 +88,21 @@ impl<'a> SourceFiles<'a> {
 
 /// The edited texts of files, by canonical path.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct Drafts(pub(super) BTreeMap<PathBuf, Arc<str>>);
+pub(super) struct EditedTexts(pub(super) BTreeMap<PathBuf, Arc<str>>);
 
-impl Drafts {
-    pub(super) fn text<'a>(&'a self, file: &'a SourceFile) -> &'a str {
-        self.0.get(&file.real).map_or(file.text.as_str(), |text| &**text)
+impl EditedTexts {
+    pub(super) fn current_text<'a>(&'a self, file: &'a HelmSourceFile) -> &'a str {
+        self.0.get(&file.canonical_path).map_or(file.text.as_str(), |text| &**text)
     }
 
     /// Returns a copy with `text` as the new content of `file`, or the reason why the file must not be edited.
-    pub(super) fn with(&self, file: &SourceFile, text: &str) -> Result<Self, Unwritable> {
-        if let Some(lock) = &file.lock {
+    pub(super) fn with_file_text(&self, file: &HelmSourceFile, text: &str) -> Result<Self, UnwritableReason> {
+        if let Some(lock) = &file.read_only_reason {
             return Err(lock.clone());
         }
         let mut drafts = self.clone();
-        if text != self.text(file) {
-            drafts.0.insert(file.real.clone(), text.into());
+        if text != self.current_text(file) {
+            drafts.0.insert(file.canonical_path.clone(), text.into());
         }
         Ok(drafts)
     }

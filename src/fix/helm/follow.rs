@@ -9,22 +9,22 @@ const MIB: u128 = 1 << 20;
 
 /// Returns the `{{ include … }}` action that computes maxmemory from `limit_expression`. For the current limit, the
 /// action prints `maxmemory`.
-pub(super) fn call_helper(
+pub(super) fn format_maxmemory_helper_call(
     chart_name: &str,
     limit_expression: &str,
     maxmemory: &str,
     derived: &Derived,
 ) -> Option<String> {
-    let share = find_share(size::parse_redis_size(maxmemory)?, derived)?;
+    let share = format_maxmemory_to_limit_ratio(size::parse_redis_size(maxmemory)?, derived)?;
     Some(format!(
         "{{{{ include \"{}\" (dict \"limit\" {limit_expression} \"share\" {share}) }}}}",
-        name_helper(chart_name)
+        format_maxmemory_helper_name(chart_name)
     ))
 }
 
 /// Returns `template` with the definition of the maxmemory helper appended, unless it is already defined there.
-pub(super) fn define_helper(chart_name: &str, template: &str) -> String {
-    let name = name_helper(chart_name);
+pub(super) fn append_maxmemory_helper_definition(chart_name: &str, template: &str) -> String {
+    let name = format_maxmemory_helper_name(chart_name);
     if template.contains(&format!("define \"{name}\"")) {
         return template.to_owned();
     }
@@ -33,13 +33,13 @@ pub(super) fn define_helper(chart_name: &str, template: &str) -> String {
     [template, gap, &HELPER.replace("NAME", &name).replace('\n', newline)].concat()
 }
 
-fn name_helper(chart_name: &str) -> String {
+fn format_maxmemory_helper_name(chart_name: &str) -> String {
     format!("{chart_name}.maxmemoryOfLimit")
 }
 
 /// Returns the ratio of maxmemory to the limit: the policy's ratio if it gives this maxmemory, or else the shortest
 /// decimal that does so in whole MiB.
-fn find_share(maxmemory: u64, derived: &Derived) -> Option<String> {
+fn format_maxmemory_to_limit_ratio(maxmemory: u64, derived: &Derived) -> Option<String> {
     let limit = Quantity::parse(&derived.limit).ok()?.bytes()?;
     if let Some(derivation) = Derivation::parse(&derived.by)
         && derivation.with_resilient_mode(false).maxmemory(limit) == Some(maxmemory)
@@ -59,7 +59,12 @@ fn find_share(maxmemory: u64, derived: &Derived) -> Option<String> {
 }
 
 /// Returns `new_text` with `action` in place of the `literal` that was added since `old_text`.
-pub(super) fn replace_added(old_text: &str, new_text: &str, literal: &str, action: &str) -> Option<String> {
+pub(super) fn replace_added_literal_with_action(
+    old_text: &str,
+    new_text: &str,
+    literal: &str,
+    action: &str,
+) -> Option<String> {
     let shared = old_text.bytes().zip(new_text.bytes()).take_while(|(old, new)| old == new).count();
     let (start, _) = new_text.match_indices(literal).find(|(start, _)| start + literal.len() > shared)?;
     Some([new_text.get(..start)?, action, new_text.get(start + literal.len()..)?].concat())

@@ -1,14 +1,14 @@
 //! The risks that editing a chart poses to releases with other values, which can't be rendered from this repository.
 
-use super::amount::Amount;
+use super::amount::QuantitySource;
 use super::state::RenderedFix;
-use super::tree::Change;
-use super::unwritable::Unwritable;
+use super::tree::FieldChange;
+use super::unwritable::UnwritableReason;
 use crate::kubernetes::Pointer;
 use crate::rules::{Derived, Edit, Stage};
 
 #[derive(Clone, Copy)]
-pub(super) enum Hazard<'a> {
+pub(super) enum ChartEditRisk<'a> {
     /// A directive whose value is only right for the current memory limit.
     Size { name: &'a str, value: &'a str, derived: &'a Derived },
     /// A raised memory request, which may exceed the limit of another release.
@@ -19,13 +19,17 @@ pub(super) enum Hazard<'a> {
     Immutable,
 }
 
-impl<'a> Hazard<'a> {
+impl<'a> ChartEditRisk<'a> {
     /// Returns the risk of making `change` in the chart itself, given how the template produces the memory limit.
-    pub(super) fn of(fix: &'a RenderedFix, change: &Change, limit_source: &Amount) -> Option<Self> {
+    pub(super) fn find_for_change(
+        fix: &'a RenderedFix,
+        change: &FieldChange,
+        limit_source: &QuantitySource,
+    ) -> Option<Self> {
         if matches!(change.at.as_str(), "/spec/clusterIP" | "/spec/serviceName") {
             return Some(Self::Immutable);
         }
-        if *limit_source == Amount::Literal {
+        if *limit_source == QuantitySource::Literal {
             return None;
         }
         match fix.edits() {
@@ -36,22 +40,22 @@ impl<'a> Hazard<'a> {
                 change.new.to_string().contains(size).then_some(Self::Size { name, value, derived })
             }
             _ if fix.stage() == Some(Stage::Limit) => Some(Self::FirstLimit),
-            _ if is_request(&change.at) => Some(Self::Request),
+            _ if is_memory_request(&change.at) => Some(Self::Request),
             _ => None,
         }
     }
 
     /// Returns the reason why the change is not written into the chart, with advice for the user.
-    pub(super) fn explain(self) -> Unwritable {
+    pub(super) fn to_unwritable_reason(self) -> UnwritableReason {
         match self {
-            Self::Size { name, .. } => Unwritable::FixedSize(name.to_owned()),
-            Self::Request => Unwritable::RaisedRequest,
-            Self::FirstLimit => Unwritable::FirstLimit,
-            Self::Immutable => Unwritable::Immutable,
+            Self::Size { name, .. } => UnwritableReason::FixedSize(name.to_owned()),
+            Self::Request => UnwritableReason::RaisedRequest,
+            Self::FirstLimit => UnwritableReason::FirstLimit,
+            Self::Immutable => UnwritableReason::Immutable,
         }
     }
 }
 
-pub(super) fn is_request(at: &Pointer) -> bool {
+pub(super) fn is_memory_request(at: &Pointer) -> bool {
     at.as_str().ends_with("/requests/memory")
 }

@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
-use super::amount::Amount;
-use super::attempt::{Attempt, Sources};
-use super::drafts::SourceFile;
-use super::follow::{call_helper, define_helper, replace_added};
-use super::hazard::{Hazard, is_request};
-use super::keys::Keys;
-use super::outline::{write_lookup, write_reference};
-use super::tree::{Assignment, Change, change_words, find};
-use crate::fix::growth::is_memory;
+use super::amount::QuantitySource;
+use super::attempt::{HelmEditAttempt, ReleaseSources};
+use super::drafts::HelmSourceFile;
+use super::follow::{
+    append_maxmemory_helper_definition, format_maxmemory_helper_call, replace_added_literal_with_action,
+};
+use super::hazard::{ChartEditRisk, is_memory_request};
+use super::keys::ValuesKeyFinder;
+use super::outline::{format_nil_safe_lookup, format_values_reference};
+use super::tree::{FieldChange, ValueAssignment, apply_word_diff_to_text, find_non_null_value};
+use crate::fix::growth::is_memory_request_or_limit;
 use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -19,133 +21,178 @@ const HELPERS: &str = "templates/_helpers.tpl";
 const LIMIT_KEY: &str = "memoryLimit";
 
 pub(super) struct ChartEdit<'a> {
-    sources: &'a Sources<'a>,
-    keys: &'a Keys<'a>,
-    so_far: &'a Attempt,
-    change: &'a Change<'a>,
-    limit: Amount,
+    sources: &'a ReleaseSources<'a>,
+    keys: &'a ValuesKeyFinder<'a>,
+    base_attempt: &'a HelmEditAttempt,
+    change: &'a FieldChange<'a>,
+    limit_source: QuantitySource,
     /// The risk to other releases; always `None` for a third-party chart, since only a release's values are edited
     /// then.
-    hazard: Option<Hazard<'a>>,
+    risk: Option<ChartEditRisk<'a>>,
 }
 
 impl<'a> ChartEdit<'a> {
     pub(super) fn new(
-        sources: &'a Sources<'a>,
-        keys: &'a Keys<'a>,
-        base_attempt: &'a Attempt,
-        change: &'a Change<'a>,
+        sources: &'a ReleaseSources<'a>,
+        keys: &'a ValuesKeyFinder<'a>,
+        base_attempt: &'a HelmEditAttempt,
+        change: &'a FieldChange<'a>,
     ) -> Self {
-        let mut edit = Self { sources, keys, base_attempt, change, limit: Amount::Unknown, hazard: None };
-        if sources.owns_chart && keys.step.template.is_some() {
-            edit.limit = edit.read_amount("limits");
-            edit.hazard = Hazard::of(keys.step, change, &edit.limit);
+        let mut edit = Self { sources, keys, base_attempt, change, limit_source: QuantitySource::Unknown, risk: None };
+        if sources.owns_chart && keys.fix.template.is_some() {
+            edit.limit_source = edit.trace_memory_source("limits");
+            edit.risk = ChartEditRisk::find_for_change(keys.fix, change, &edit.limit_source);
         }
         edit
     }
 
     /// Determines how the templates produce the memory under `limits` or `requests`, for all servers that the change
     /// affects.
-    fn read_amount(&self, requests_or_limits: &str) -> Amount {
+    fn trace_memory_source(&self, requests_or_limits: &str) -> QuantitySource {
         let mut amounts = Vec::new();
-        for resources in &self.keys.step.resources {
-            if is_memory(&self.change.at) && !self.change.at.is_within(&resources.at) {
+        for resources in &self.keys.fix.resources {
+            if is_memory_request_or_limit(&self.change.at) && !self.change.at.is_within(&resources.at) {
                 continue;
             }
-            let Some(file) = resources.template.as_deref().and_then(|path| self.sources.open(path)) else {
-                return Amount::Unknown;
+            let Some(file) = resources.template.as_deref().and_then(|path| self.sources.open_chart_file(path)) else {
+                return QuantitySource::Unknown;
             };
             let at = resources.at.key(requests_or_limits).key("memory");
-            amounts.push(Amount::read(self.so_far.drafts.text(&file), &resources.object, &at));
+            amounts.push(QuantitySource::trace_in_template(
+                self.base_attempt.drafts.current_text(&file),
+                &resources.object,
+                &at,
+            ));
         }
-        Amount::agree(amounts)
+        QuantitySource::common_or_unknown(amounts)
     }
 
     /// Adds the attempts that set a Helm value. A value that may harm other releases is not written into the chart's
     /// defaults.
-    pub(super) fn add_values(&self, attempts: &mut Vec<Attempt>, assignment: Assignment) {
+    pub(super) fn add_attempts_for_assignment(&self, attempts: &mut Vec<HelmEditAttempt>, assignment: ValueAssignment) {
         let selection = self.sources.selection;
-        let defaults_blocker = match self.hazard {
+        let defaults_blocker = match self.risk {
             // Skip the request: Kubernetes defaults a missing request to each release's limit, and an existing request
             // is raised by a separate fix.
-            Some(Hazard::FirstLimit) if is_request(&self.change.at) => {
-                return attempts.push(self.so_far.clone());
+            Some(ChartEditRisk::FirstLimit) if is_memory_request(&self.change.at) => {
+                return attempts.push(self.base_attempt.clone());
             }
-            Some(Hazard::FirstLimit) if selection.memory.is_some() => None,
+            Some(ChartEditRisk::FirstLimit) if selection.memory.is_some() => None,
             // The chart has a dedicated value for this size, which its users set together with the limit.
-            Some(Hazard::Size { value, .. }) if assignment.1 == value => None,
+            Some(ChartEditRisk::Size { value, .. }) if assignment.1 == value => None,
             _ if selection.allows_unsafe => None,
-            hazard => hazard.map(Hazard::explain),
+            hazard => hazard.map(ChartEditRisk::to_unwritable_reason),
         };
-        let is_size = matches!(self.hazard, Some(Hazard::Size { .. })) || self.keys.step.template.is_none();
-        let defaults_blocker = self.sources.veto_fixed_size(self.keys.step).filter(|_| is_size).or(defaults_blocker);
-        self.sources.add_values(attempts, self.so_far, self.keys.merged, &[assignment], defaults_blocker.as_ref());
+        let is_size = matches!(self.risk, Some(ChartEditRisk::Size { .. })) || self.keys.fix.template.is_none();
+        let defaults_blocker = self
+            .sources
+            .find_reason_not_to_hardcode_size_in_published_chart(self.keys.fix)
+            .filter(|_| is_size)
+            .or(defaults_blocker);
+        self.sources.add_attempts_that_set_values(
+            attempts,
+            self.base_attempt,
+            self.keys.merged_values,
+            &[assignment],
+            defaults_blocker.as_ref(),
+        );
     }
 
     /// Returns the attempt that edits a template. `text_with_literal` is the template with the new value written as a
     /// literal.
-    pub(super) fn write_template(&self, file: &SourceFile, text_with_literal: &str) -> Attempt {
-        let Some(hazard) = self.hazard else { return self.write(file, text_with_literal) };
+    pub(super) fn make_template_edit_attempt(&self, file: &HelmSourceFile, text_with_literal: &str) -> HelmEditAttempt {
+        let Some(hazard) = self.risk else { return self.make_attempt_with_file_text(file, text_with_literal) };
         let selection = self.sources.selection;
         let attempt = match hazard {
-            Hazard::Size { .. } => self.derive_maxmemory(file, text_with_literal),
-            Hazard::FirstLimit if selection.memory.is_none() && self.read_amount("requests") == Amount::Literal => {
-                Some(self.write(file, text_with_literal))
+            ChartEditRisk::Size { .. } => self.try_computing_maxmemory_from_limit(file, text_with_literal),
+            ChartEditRisk::FirstLimit
+                if selection.memory.is_none() && self.trace_memory_source("requests") == QuantitySource::Literal =>
+            {
+                Some(self.make_attempt_with_file_text(file, text_with_literal))
             }
-            Hazard::FirstLimit if selection.memory.is_some() || selection.allows_unsafe => {
-                self.copy_limit(file, text_with_literal).or_else(|| self.add_limit_value(file, text_with_literal))
+            ChartEditRisk::FirstLimit if selection.memory.is_some() || selection.allows_unsafe => self
+                .try_setting_request_to_limit_expression(file, text_with_literal)
+                .or_else(|| self.try_adding_limit_as_chart_value(file, text_with_literal)),
+            ChartEditRisk::Request if selection.allows_unsafe => self
+                .try_setting_request_to_limit_expression(file, text_with_literal)
+                .or_else(|| Some(self.make_attempt_with_file_text(file, text_with_literal))),
+            ChartEditRisk::Immutable if selection.allows_unsafe => {
+                Some(self.make_attempt_with_file_text(file, text_with_literal))
             }
-            Hazard::Request if selection.allows_unsafe => {
-                self.copy_limit(file, text_with_literal).or_else(|| Some(self.write(file, text_with_literal)))
-            }
-            Hazard::Immutable if selection.allows_unsafe => Some(self.write(file, text_with_literal)),
             _ => None,
         };
-        attempt.unwrap_or_else(|| self.refuse(hazard))
+        attempt.unwrap_or_else(|| self.make_blocked_attempt(hazard))
     }
 
     /// Returns the attempt that edits a file which a template includes through `.Files`. Such a file can't contain
     /// template actions.
-    pub(super) fn write_included(&self, path_in_chart: &str) -> Option<Attempt> {
-        let file = self.sources.open(path_in_chart)?;
-        let (old, new) = self.change.texts()?;
-        let edited = change_words(old, new, self.so_far.drafts.text(&file))?;
-        Some(self.hazard.map_or_else(|| self.write(&file, &edited), |hazard| self.refuse(hazard)))
+    pub(super) fn make_included_file_edit_attempt(&self, path_in_chart: &str) -> Option<HelmEditAttempt> {
+        let file = self.sources.open_chart_file(path_in_chart)?;
+        let (old, new) = self.change.as_multi_word_texts()?;
+        let edited = apply_word_diff_to_text(old, new, self.base_attempt.drafts.current_text(&file))?;
+        Some(self.risk.map_or_else(
+            || self.make_attempt_with_file_text(&file, &edited),
+            |hazard| self.make_blocked_attempt(hazard),
+        ))
     }
 
-    fn derive_maxmemory(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
-        let Some(Hazard::Size { name: MAXMEMORY, value, derived }) = self.hazard else { return None };
-        let Amount::Expression(limit) = &self.limit else { return None };
-        let chart = &self.keys.step.chart;
-        let call = call_helper(chart, limit, value, derived)?;
-        let attempt = self.write(file, &replace_added(self.so_far.drafts.text(file), text_with_literal, value, &call)?);
-        let helpers = self.sources.open(HELPERS).filter(|helpers| helpers.lock.is_none());
+    fn try_computing_maxmemory_from_limit(
+        &self,
+        file: &HelmSourceFile,
+        text_with_literal: &str,
+    ) -> Option<HelmEditAttempt> {
+        let Some(ChartEditRisk::Size { name: MAXMEMORY, value, derived }) = self.risk else { return None };
+        let QuantitySource::Expression(limit) = &self.limit_source else { return None };
+        let chart = &self.keys.fix.chart;
+        let call = format_maxmemory_helper_call(chart, limit, value, derived)?;
+        let attempt = self.make_attempt_with_file_text(
+            file,
+            &replace_added_literal_with_action(
+                self.base_attempt.drafts.current_text(file),
+                text_with_literal,
+                value,
+                &call,
+            )?,
+        );
+        let helpers = self.sources.open_chart_file(HELPERS).filter(|helpers| helpers.read_only_reason.is_none());
         let helper_file = helpers.as_deref().unwrap_or(file);
-        let defined = define_helper(chart, attempt.drafts.text(helper_file));
-        Some(Attempt { follows_limit: true, ..attempt.with_text(helper_file, &defined) })
+        let defined = append_maxmemory_helper_definition(chart, attempt.drafts.current_text(helper_file));
+        Some(HelmEditAttempt { follows_limit: true, ..attempt.with_file_text(helper_file, &defined) })
     }
 
     /// Returns the attempt that sets the memory request to the template expression of the limit.
-    fn copy_limit(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
-        match &self.limit {
-            Amount::Expression(limit) if is_request(&self.change.at) => {
-                self.write_expression(file, text_with_literal, limit)
+    fn try_setting_request_to_limit_expression(
+        &self,
+        file: &HelmSourceFile,
+        text_with_literal: &str,
+    ) -> Option<HelmEditAttempt> {
+        match &self.limit_source {
+            QuantitySource::Expression(limit) if is_memory_request(&self.change.at) => {
+                self.make_attempt_with_template_expression(file, text_with_literal, limit)
             }
             _ => None,
         }
     }
 
     /// Adds a new memory limit as a value in the chart's defaults, and makes the template read that value.
-    fn add_limit_value(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
-        let key = self.choose_limit_key()?;
+    fn try_adding_limit_as_chart_value(
+        &self,
+        file: &HelmSourceFile,
+        text_with_literal: &str,
+    ) -> Option<HelmEditAttempt> {
+        let key = self.choose_values_key_for_limit()?;
         let assignment = (key.clone(), self.change.new.clone());
-        let mut attempt = self.write_expression(file, text_with_literal, &write_reference(&key))?;
-        if let Some(drafts) = self.sources.values.write_default(&attempt.drafts, &assignment) {
+        let mut attempt =
+            self.make_attempt_with_template_expression(file, text_with_literal, &format_values_reference(&key))?;
+        if let Some(drafts) = self.sources.values.write_to_chart_defaults(&attempt.drafts, &assignment) {
             attempt.drafts = drafts;
         } else {
-            let value = write_lookup("$.Values".to_owned(), &key.segments().collect::<Vec<_>>())?;
-            attempt =
-                self.write_expression(file, text_with_literal, &format!("{value} | default {}", self.change.new))?;
+            let value = format_nil_safe_lookup("$.Values".to_owned(), &key.segments().collect::<Vec<_>>())?;
+            attempt = self.make_attempt_with_template_expression(
+                file,
+                text_with_literal,
+                &format!("{value} | default {}", self.change.new),
+            )?;
         }
         attempt.values.push(assignment);
         Some(attempt)
@@ -153,28 +200,33 @@ impl<'a> ChartEdit<'a> {
 
     /// Chooses an unused key for the memory limit, in the section of the values named after the container or the
     /// workload.
-    fn choose_limit_key(&self) -> Option<Pointer> {
-        if let Some((key, _)) = self.so_far.values.iter().find(|(key, _)| key.as_str().ends_with(LIMIT_KEY)) {
+    fn choose_values_key_for_limit(&self) -> Option<Pointer> {
+        if let Some((key, _)) = self.base_attempt.values.iter().find(|(key, _)| key.as_str().ends_with(LIMIT_KEY)) {
             return Some(key.clone());
         }
-        let Keys { step, merged_values: merged } = *self.keys;
+        let ValuesKeyFinder { fix, merged_values: merged } = *self.keys;
         let container = fix.container.as_ref().map_or("redis", |container| &container.name);
         let names = [container, text_at(&fix.new, "/metadata/name")];
         let mut sections =
             names.map(|name| Pointer::root().key(to_camel_case(name.trim_start_matches(&format!("{}-", fix.chart)))));
-        sections.sort_by_key(|section| find(merged, section).is_none());
+        sections.sort_by_key(|section| find_non_null_value(merged, section).is_none());
         let is_free = |section: &&Pointer| {
-            find(merged, section).is_none_or(|map| map.is_object() && map.get(LIMIT_KEY).is_none())
+            find_non_null_value(merged, section).is_none_or(|map| map.is_object() && map.get(LIMIT_KEY).is_none())
         };
         Some(sections.iter().find(is_free)?.key(LIMIT_KEY))
     }
 
-    fn write_expression(&self, file: &SourceFile, text_with_literal: &str, expression: &str) -> Option<Attempt> {
+    fn make_attempt_with_template_expression(
+        &self,
+        file: &HelmSourceFile,
+        text_with_literal: &str,
+        expression: &str,
+    ) -> Option<HelmEditAttempt> {
         let action = format!("{{{{ {expression} }}}}");
-        Some(self.write(
+        Some(self.make_attempt_with_file_text(
             file,
-            &replace_added(
-                self.so_far.drafts.text(file),
+            &replace_added_literal_with_action(
+                self.base_attempt.drafts.current_text(file),
                 text_with_literal,
                 &scalar_to_string(self.change.new),
                 &action,
@@ -182,12 +234,12 @@ impl<'a> ChartEdit<'a> {
         ))
     }
 
-    fn write(&self, file: &SourceFile, text: &str) -> Attempt {
-        Attempt { file: Some(Arc::clone(&file.name)), ..self.so_far.clone() }.with_text(file, text)
+    fn make_attempt_with_file_text(&self, file: &HelmSourceFile, text: &str) -> HelmEditAttempt {
+        HelmEditAttempt { file: Some(Arc::clone(&file.name)), ..self.base_attempt.clone() }.with_file_text(file, text)
     }
 
-    fn refuse(&self, hazard: Hazard) -> Attempt {
-        Attempt { obstacle: Some(hazard.explain()), ..self.so_far.clone() }
+    fn make_blocked_attempt(&self, hazard: ChartEditRisk) -> HelmEditAttempt {
+        HelmEditAttempt { blocker: Some(hazard.to_unwritable_reason()), ..self.base_attempt.clone() }
     }
 }
 

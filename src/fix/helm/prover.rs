@@ -5,65 +5,67 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::rc::Rc;
 
-use super::drafts::{Drafts, SourceFiles};
-use super::state::{RenderedFix, State};
-use super::unwritable::Unwritable;
-use super::values::ReleaseValues;
-use crate::change::RandomPlaces;
-use crate::fix::danger::{Danger, EditVerdict, EditedWorkload, add_joint_restarts, judge_sets};
+use super::drafts::{EditedTexts, SourceFileCache};
+use super::state::{RenderedFix, RenderedRelease};
+use super::unwritable::UnwritableReason;
+use super::values::LayeredValues;
+use crate::change::RandomFieldDetector;
+use crate::fix::danger::{
+    Danger, EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
+};
 use crate::fix::finding_id::FindingId;
-use crate::fix::proof::{Disproof, Rendering, Tolerance};
-use crate::fix::selection::Selection;
+use crate::fix::proof::{LenientCheckOptions, Rendering, VerificationFailure};
+use crate::fix::selection::FixSelection;
 use crate::manifests::{HelmReleases, ManifestSet, ReleaseEdits};
 use crate::policy::Policies;
 
 /// The reason why candidate edits of a release's files are rejected.
-pub(super) enum Rejection {
+pub(super) enum EditRejection {
     /// The edits do no harm, but these findings remain.
     NoEffect(Vec<FindingId>),
     /// The edits harm the release that they are meant to fix.
-    Own(Unwritable),
+    HarmsOwnRelease(UnwritableReason),
     /// The edits harm another release that reads the same files.
-    Other(Unwritable),
+    HarmsOtherRelease(UnwritableReason),
 }
 
 /// The edits that are verified so far, and the releases as rendered with those edits.
 #[derive(Clone, Default)]
-pub(super) struct Progress {
-    pub(super) drafts: Drafts,
+pub(super) struct VerifiedEdits {
+    pub(super) drafts: EditedTexts,
     /// The rendered releases with their planned fixes, by release index; `None` for a release that fails to render.
-    pub(super) states: BTreeMap<usize, Option<State>>,
+    pub(super) releases: BTreeMap<usize, Option<RenderedRelease>>,
     /// The manifests of the releases that the edits have changed, by release index.
-    pub(super) sets: BTreeMap<usize, Rc<ManifestSet>>,
+    pub(super) changed_renderings: BTreeMap<usize, Rc<ManifestSet>>,
     /// The bytes that the drafts add to the memory requests of the deployed releases.
     pub(super) added_memory: u64,
     /// The releases that were rendered a second time to find the fields that their charts fill with random values.
     rendered_twice: BTreeSet<usize>,
 }
 
-pub(super) struct Prover<'a> {
+pub(super) struct EditVerifier<'a> {
     pub(super) releases: &'a HelmReleases,
-    pub(super) files: &'a SourceFiles<'a>,
+    pub(super) files: &'a SourceFileCache<'a>,
     policies: &'a Policies,
-    pub(super) selection: &'a Selection,
-    values: Vec<OnceCell<ReleaseValues>>,
+    pub(super) selection: &'a FixSelection,
+    values: Vec<OnceCell<LayeredValues>>,
     /// The releases rendered without any edit, each with its randomly generated fields; `None` if rendering fails.
-    deployed: Vec<OnceCell<Option<(ManifestSet, RandomPlaces<'static>)>>>,
+    deployed: Vec<OnceCell<Option<(ManifestSet, RandomFieldDetector<'static>)>>>,
 }
 
 /// A release that was rendered with the edited files, and verified to be unharmed.
 struct CheckedRelease {
     index: usize,
     set: ManifestSet,
-    state: State,
+    state: RenderedRelease,
 }
 
-impl<'a> Prover<'a> {
+impl<'a> EditVerifier<'a> {
     pub(super) fn new(
         releases: &'a HelmReleases,
-        files: &'a SourceFiles<'a>,
+        files: &'a SourceFileCache<'a>,
         policies: &'a Policies,
-        selection: &'a Selection,
+        selection: &'a FixSelection,
     ) -> Self {
         let (values, deployed) = releases.list().iter().map(|_| (OnceCell::new(), OnceCell::new())).unzip();
         Self { releases, files, policies, selection, values, deployed }
@@ -71,89 +73,100 @@ impl<'a> Prover<'a> {
 
     /// Compares `set`, a rendering of a release with edits, to the rendering without any edit, as `check --before`
     /// does.
-    pub(super) fn judge(
+    pub(super) fn judge_against_unedited_release(
         &self,
         release_index: usize,
         set: &ManifestSet,
         list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
     ) -> Vec<EditVerdict> {
-        let render = || self.render(&Drafts::default(), &[release_index]).pop()?.ok();
+        let render = || self.render_releases_with_drafts(&EditedTexts::default(), &[release_index]).pop()?.ok();
         let open = || {
             let first = render()?;
             let second = first.ids_of_kind("Secret").next().and_then(|_| render());
-            let random = second.map(|second| RandomPlaces::between(&first, &second)).unwrap_or_default();
+            let random =
+                second.map(|second| RandomFieldDetector::from_two_renderings(&first, &second)).unwrap_or_default();
             Some((first, random))
         };
         let Some(Some((deployed, random))) = self.deployed.get(release_index).map(|cell| cell.get_or_init(open)) else {
             return Vec::new();
         };
-        judge_sets([deployed, set], random, self.policies, list_dangers)
+        judge_changed_workloads([deployed, set], random, self.policies, list_dangers)
     }
 
     /// Finds a danger that a new rendering poses to the deployed release. A new finding does not count if its fix is
     /// already planned.
-    fn find_danger(&self, release_index: usize, set: &ManifestSet, state: &State) -> Option<Danger> {
-        if !self.selection.protects() {
+    fn find_danger_to_deployed_release(
+        &self,
+        release_index: usize,
+        set: &ManifestSet,
+        state: &RenderedRelease,
+    ) -> Option<Danger> {
+        if !self.selection.protects_running_servers() {
             return None;
         }
-        let next: Vec<Danger> =
-            state.list_planned().map(|applied| Danger::NewFinding(FindingId::of(&applied.fixable.finding))).collect();
+        let next: Vec<Danger> = state
+            .list_planned_fixes_and_suggestions()
+            .map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding)))
+            .collect();
         let selection = self.selection;
-        let mut verdicts = self.judge(release_index, set, |edited| edited.list_dangers(selection));
+        let mut verdicts =
+            self.judge_against_unedited_release(release_index, set, |edited| edited.list_dangers(selection));
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !next.contains(danger));
         }
-        add_joint_restarts(&mut verdicts, selection);
+        flag_sentinels_restarting_with_servers(&mut verdicts, selection);
         verdicts.into_iter().flat_map(|verdict| verdict.dangers).next()
     }
 
-    pub(super) fn load_release_values(&self, release_index: usize) -> Option<&ReleaseValues> {
+    pub(super) fn load_release_values(&self, release_index: usize) -> Option<&LayeredValues> {
         let (release, values) = (self.releases.list().get(release_index)?, self.values.get(release_index)?);
-        Some(values.get_or_init(|| ReleaseValues::open(self.files, release, &self.releases.list_values(release))))
+        Some(values.get_or_init(|| {
+            LayeredValues::from_values_sources(self.files, release, &self.releases.list_values(release))
+        }))
     }
 
     /// Accepts `drafts` into `progress` if they resolve `findings` in the target release and harm no release. Returns
     /// the fixes that they implement, each with its release index.
-    pub(super) fn prove(
+    pub(super) fn verify_and_accept_drafts(
         &self,
-        progress: &mut Progress,
-        drafts: &Drafts,
+        progress: &mut VerifiedEdits,
+        drafts: &EditedTexts,
         target_release: usize,
         findings: &[FindingId],
-        tolerance: Option<&Tolerance>,
-    ) -> Result<Vec<(usize, Rc<RenderedFix>)>, Rejection> {
+        tolerance: Option<&LenientCheckOptions>,
+    ) -> Result<Vec<(usize, Rc<RenderedFix>)>, EditRejection> {
         let mut rendered = self
-            .render_and_check(progress, drafts, &[target_release], tolerance)
-            .map_err(|(_, reason)| Rejection::Own(reason))?;
+            .render_and_verify_releases(progress, drafts, &[target_release], tolerance)
+            .map_err(|(_, reason)| EditRejection::HarmsOwnRelease(reason))?;
         let mut remaining = findings.to_vec();
-        remaining.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has(finding)));
+        remaining.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has_finding(finding)));
         if !remaining.is_empty() {
-            return Err(Rejection::NoEffect(remaining));
+            return Err(EditRejection::NoEffect(remaining));
         }
-        let others = self.find_readers(progress, drafts, target_release)?;
+        let others = self.find_and_render_other_affected_releases(progress, drafts, target_release)?;
         rendered.extend(
-            self.render_and_check(progress, drafts, &others, tolerance)
-                .map_err(|(index, reason)| self.blame(index, reason))?,
+            self.render_and_verify_releases(progress, drafts, &others, tolerance)
+                .map_err(|(index, reason)| self.reject_for_other_release(index, reason))?,
         );
         let mut fixed = Vec::new();
         for CheckedRelease { index, set, mut state } in rendered {
-            if let Some(Some(old)) = progress.states.remove(&index) {
+            if let Some(Some(old)) = progress.releases.remove(&index) {
                 if self.releases.list().get(index).is_some_and(|release| !release.is_assumed) {
-                    let added = state.requested.saturating_sub(old.requested);
+                    let added = state.requested_memory_bytes.saturating_sub(old.requested_memory_bytes);
                     progress.added_memory = progress.added_memory.saturating_add(added);
                 }
-                state.proof.inherit_random(&old.proof);
-                let old_fixes = old.steps.into_iter().filter(|fix| old.proof.before.has(&fix.id));
-                fixed.extend(old_fixes.filter(|fix| !state.proof.before.has(&fix.id)).map(|fix| (index, fix)));
+                state.proof.copy_random_fields_from(&old.proof);
+                let old_fixes = old.fixes.into_iter().filter(|fix| old.proof.before.has_finding(&fix.id));
+                fixed.extend(old_fixes.filter(|fix| !state.proof.before.has_finding(&fix.id)).map(|fix| (index, fix)));
             }
-            progress.states.insert(index, Some(state));
-            progress.sets.insert(index, Rc::new(set));
+            progress.releases.insert(index, Some(state));
+            progress.changed_renderings.insert(index, Rc::new(set));
         }
         progress.drafts = drafts.clone();
         Ok(fixed)
     }
 
-    fn blame(&self, release_index: usize, reason: Unwritable) -> Rejection {
+    fn reject_for_other_release(&self, release_index: usize, reason: UnwritableReason) -> EditRejection {
         let title = self.releases.list().get(release_index).map(|release| {
             if release.is_assumed {
                 release.title.clone()
@@ -161,50 +174,64 @@ impl<'a> Prover<'a> {
                 format!("{} of {}", release.title, release.anchor.file)
             }
         });
-        Rejection::Other(Unwritable::InOtherRelease { release: title.unwrap_or_default(), cause: reason.into() })
+        EditRejection::HarmsOtherRelease(UnwritableReason::InOtherRelease {
+            release: title.unwrap_or_default(),
+            cause: reason.into(),
+        })
     }
 
     /// Lists the other releases that `drafts` may change. Any of them that has no rendering yet is rendered without
     /// `drafts`, as a baseline.
-    fn find_readers(
+    fn find_and_render_other_affected_releases(
         &self,
-        progress: &mut Progress,
-        drafts: &Drafts,
+        progress: &mut VerifiedEdits,
+        drafts: &EditedTexts,
         target_release: usize,
-    ) -> Result<Vec<usize>, Rejection> {
+    ) -> Result<Vec<usize>, EditRejection> {
         let changed = drafts.0.iter().filter(|(file, text)| progress.drafts.0.get(*file) != Some(*text));
         let changed: Vec<&Path> = changed.map(|(file, _)| file.as_path()).collect();
         let mut readers = Vec::new();
         for (index, release) in self.releases.list().iter().enumerate().filter(|(index, _)| *index != target_release) {
             let Some(values) = self.load_release_values(index) else { continue };
             let reads_file = changed.iter().any(|file| release.reads(file));
-            let reads_object = changed.iter().any(|file| values.reads(file))
-                && values.list_edited(drafts) != values.list_edited(&progress.drafts);
+            let reads_object = changed.iter().any(|file| values.reads_file(file))
+                && values.list_edited_inline_values(drafts) != values.list_edited_inline_values(&progress.drafts);
             if reads_file || reads_object {
                 readers.push(index);
             }
         }
-        let new: Vec<usize> = readers.iter().copied().filter(|index| !progress.states.contains_key(index)).collect();
-        for (index, set) in new.iter().zip(self.render(&progress.drafts, &new)) {
-            progress.states.insert(*index, set.ok().map(|mut set| State::of(&mut set, self.policies, self.selection)));
+        let new: Vec<usize> = readers.iter().copied().filter(|index| !progress.releases.contains_key(index)).collect();
+        for (index, set) in new.iter().zip(self.render_releases_with_drafts(&progress.drafts, &new)) {
+            progress.releases.insert(
+                *index,
+                set.ok()
+                    .map(|mut set| RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection)),
+            );
         }
         let (readers, failed): (Vec<_>, Vec<_>) =
-            readers.into_iter().partition(|index| progress.states.get(index).is_some_and(Option::is_some));
+            readers.into_iter().partition(|index| progress.releases.get(index).is_some_and(Option::is_some));
         // A release that is only assumed to be deployed may have incomplete values, so its failure to render is no
         // error.
         match failed
             .into_iter()
             .find(|index| self.releases.list().get(*index).is_some_and(|release| !release.is_assumed))
         {
-            Some(index) => Err(self.blame(index, Unwritable::NotRendered)),
+            Some(index) => Err(self.reject_for_other_release(index, UnwritableReason::NotRendered)),
             None => Ok(readers),
         }
     }
 
-    fn render(&self, drafts: &Drafts, release_indices: &[usize]) -> Vec<Result<ManifestSet, String>> {
+    fn render_releases_with_drafts(
+        &self,
+        drafts: &EditedTexts,
+        release_indices: &[usize],
+    ) -> Vec<Result<ManifestSet, String>> {
         let mut jobs = Vec::new();
         for index in release_indices {
-            let inline = self.load_release_values(*index).map(|values| values.list_edited(drafts)).unwrap_or_default();
+            let inline = self
+                .load_release_values(*index)
+                .map(|values| values.list_edited_inline_values(drafts))
+                .unwrap_or_default();
             jobs.push(ReleaseEdits { release: *index, files: &drafts.0, inline });
         }
         self.releases.render(&jobs)
@@ -212,43 +239,52 @@ impl<'a> Prover<'a> {
 
     /// Renders releases with `drafts`, and verifies each. The error is the index of the first harmed release, with the
     /// reason.
-    fn render_and_check(
+    fn render_and_verify_releases(
         &self,
-        progress: &mut Progress,
-        drafts: &Drafts,
+        progress: &mut VerifiedEdits,
+        drafts: &EditedTexts,
         release_indices: &[usize],
-        tolerance: Option<&Tolerance>,
-    ) -> Result<Vec<CheckedRelease>, (usize, Unwritable)> {
+        tolerance: Option<&LenientCheckOptions>,
+    ) -> Result<Vec<CheckedRelease>, (usize, UnwritableReason)> {
         let mut rendered = Vec::new();
-        for (index, set) in release_indices.iter().copied().zip(self.render(drafts, release_indices)) {
-            let mut set = set.map_err(|reason| (index, Unwritable::ChartFails(reason)))?;
-            let state = State::of(&mut set, self.policies, self.selection);
-            if let Some(Some(before)) = progress.states.get_mut(&index) {
-                before.allow_low_requests(&state);
+        for (index, set) in
+            release_indices.iter().copied().zip(self.render_releases_with_drafts(drafts, release_indices))
+        {
+            let mut set = set.map_err(|reason| (index, UnwritableReason::ChartFails(reason)))?;
+            let state = RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection);
+            if let Some(Some(before)) = progress.releases.get_mut(&index) {
+                before.tolerate_requests_below_new_limits(&state);
             }
-            let result = match (tolerance, progress.states.get(&index)) {
-                (Some(tolerance), Some(Some(before))) => before.proof.check_outcome(&state.proof.before, tolerance),
-                _ => self.check(progress, index, &state.proof.before),
+            let result = match (tolerance, progress.releases.get(&index)) {
+                (Some(tolerance), Some(Some(before))) => {
+                    before.proof.verify_nothing_gets_worse(&state.proof.before, tolerance)
+                }
+                _ => self.verify_rendering_matches_plan(progress, index, &state.proof.before),
             };
             result.map_err(|reason| (index, reason.into()))?;
-            if let Some(danger) = self.find_danger(index, &set, &state) {
-                return Err((index, Unwritable::Harmful(Box::new(danger))));
+            if let Some(danger) = self.find_danger_to_deployed_release(index, &set, &state) {
+                return Err((index, UnwritableReason::Harmful(Box::new(danger))));
             }
             rendered.push(CheckedRelease { index, set, state });
         }
         Ok(rendered)
     }
 
-    fn check(&self, progress: &mut Progress, release_index: usize, after: &Rendering) -> Result<(), Disproof> {
-        let Some(Some(state)) = progress.states.get_mut(&release_index) else { return Ok(()) };
-        let result = state.proof.check(after, &[]);
+    fn verify_rendering_matches_plan(
+        &self,
+        progress: &mut VerifiedEdits,
+        release_index: usize,
+        after: &Rendering,
+    ) -> Result<(), VerificationFailure> {
+        let Some(Some(state)) = progress.releases.get_mut(&release_index) else { return Ok(()) };
+        let result = state.proof.verify_only_intended_changes(after, &[]);
         // The chart may generate random values, which can only be detected by rendering the same sources twice.
-        if matches!(result, Err(Disproof::Place(..) | Disproof::Object(_)))
+        if matches!(result, Err(VerificationFailure::Place(..) | VerificationFailure::Object(_)))
             && progress.rendered_twice.insert(release_index)
-            && let Some(Ok(again)) = self.render(&progress.drafts, &[release_index]).pop()
+            && let Some(Ok(again)) = self.render_releases_with_drafts(&progress.drafts, &[release_index]).pop()
         {
-            state.proof.allow_random(&Rendering::of(&again, self.policies));
-            return state.proof.check(after, &[]);
+            state.proof.allow_randomly_generated_fields(&Rendering::from_manifests(&again, self.policies));
+            return state.proof.verify_only_intended_changes(after, &[]);
         }
         result
     }

@@ -7,23 +7,23 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::attempt::Sources;
-use super::drafts::SourceFiles;
-use super::keys::Keys;
-use super::prover::{Progress, Prover};
-use super::search::{Made, Search, list_open};
-use super::state::{RenderedFix, State};
-use super::tree::{find, set};
-use super::unwritable::Unwritable;
-use super::value_edits::assign_edit;
-use super::values::name_key;
+use super::attempt::ReleaseSources;
+use super::drafts::SourceFileCache;
+use super::keys::ValuesKeyFinder;
+use super::prover::{EditVerifier, VerifiedEdits};
+use super::search::{EditSearch, VerifiedFix, list_fixes_for_current_findings};
+use super::state::{RenderedFix, RenderedRelease};
+use super::tree::{find_non_null_value, set_value_creating_parents};
+use super::unwritable::UnwritableReason;
+use super::value_edits::convert_edit_to_assignment;
+use super::values::format_dotted_key;
 use crate::fix::danger::Danger;
 use crate::fix::finding_id::FindingId;
-use crate::fix::left::Left;
-use crate::fix::plan::Applied;
-use crate::fix::run::Outcome;
-use crate::fix::selection::Selection;
-use crate::fix::unwritten::Unwritten;
+use crate::fix::left::UnfixedFinding;
+use crate::fix::plan::AppliedFileFix;
+use crate::fix::run::FixRunOutcome;
+use crate::fix::selection::FixSelection;
+use crate::fix::unwritten::UnwrittenReleaseFixes;
 use crate::manifests::{HelmRelease, Project};
 use crate::policy::Policies;
 use crate::rules::Edit;
@@ -35,55 +35,71 @@ pub(crate) fn fix_releases(
     project: &mut Project,
     editable_paths: &BTreeSet<PathBuf>,
     policies: &Policies,
-    selection: &Selection,
-) -> Outcome {
-    let (mut progress, mut rendered) = (Progress::default(), BTreeMap::new());
+    selection: &FixSelection,
+) -> FixRunOutcome {
+    let (mut progress, mut rendered) = (VerifiedEdits::default(), BTreeMap::new());
     for (index, release) in project.releases.list().iter().enumerate() {
         let Some(position) = project.renderings.iter().position(|set| release.has_made(set)) else { continue };
         let Some(set) = project.renderings.get_mut(position) else { continue };
-        progress.states.insert(index, Some(State::of(set, policies, selection)));
+        progress.releases.insert(index, Some(RenderedRelease::plan_fixes_for_rendering(set, policies, selection)));
         rendered.insert(index, position);
     }
-    if selection.suggestions.is_none() && rendered.keys().all(|index| list_open(&progress, *index).is_empty()) {
-        return Outcome::default();
+    if selection.suggestions.is_none()
+        && rendered.keys().all(|index| list_fixes_for_current_findings(&progress, *index).is_empty())
+    {
+        return FixRunOutcome::default();
     }
     project.releases.add_assumed();
-    let files = SourceFiles::new(editable_paths);
-    let prover = Prover::new(&project.releases, &files, policies, selection);
-    let (mut made, searches) = search_all(&prover, &mut progress, rendered.keys().copied().collect());
-    let Some(edited) = files.finish(&progress.drafts) else { return Outcome::default() };
-    let mut outcome = Outcome { files: edited, added_memory: progress.added_memory, ..Outcome::default() };
+    let files = SourceFileCache::new(editable_paths);
+    let prover = EditVerifier::new(&project.releases, &files, policies, selection);
+    let (mut made, searches) =
+        search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());
+    let Some(edited) = files.list_edited_files(&progress.drafts) else { return FixRunOutcome::default() };
+    let mut outcome = FixRunOutcome { files: edited, added_memory: progress.added_memory, ..FixRunOutcome::default() };
     let mut effects = BTreeMap::new();
-    for (index, set) in progress.sets.iter().filter(|(index, _)| selection.predicts() && rendered.contains_key(index)) {
-        for verdict in prover.judge(*index, set, |_| Vec::new()) {
+    for (index, set) in progress
+        .changed_renderings
+        .iter()
+        .filter(|(index, _)| selection.should_predict_effects() && rendered.contains_key(index))
+    {
+        for verdict in prover.judge_against_unedited_release(*index, set, |_| Vec::new()) {
             let effect = effects.entry((*index, set.document(verdict.owner).map(|owner| &owner.name))).or_insert(None);
             *effect = effect.take().max(Some(verdict.effect));
         }
     }
-    let with_effect = |index: usize, applied: Applied| {
+    let with_effect = |index: usize, applied: AppliedFileFix| {
         let effect = effects.get(&(index, Some(&applied.fixable.finding.workload))).cloned().flatten();
-        Applied { effect, ..applied }
+        AppliedFileFix { effect, ..applied }
     };
     made.retain(|made| rendered.contains_key(&made.release));
-    outcome.applied = made.iter().map(|made| with_effect(made.release, describe(made))).collect();
+    outcome.applied = made.iter().map(|made| with_effect(made.release, convert_to_summary_entry(made))).collect();
     for (index, search) in &searches {
-        for applied in &search.followed {
-            let is_alike = |other: &Applied| {
+        for applied in &search.written_suggestions {
+            let is_alike = |other: &AppliedFileFix| {
                 other.file == applied.file && other.fixable.finding.workload == applied.fixable.finding.workload
             };
             let position = outcome.applied.iter().rposition(is_alike).map_or(outcome.applied.len(), |last| last + 1);
             outcome.applied.insert(position, with_effect(*index, applied.clone()));
         }
         let anchor = rendered.get(index).and_then(|position| project.renderings.get(*position)?.anchor_file());
-        for (applied, danger) in list_held(search, &progress, *index) {
-            outcome.left.push(Left::held(&applied.fixable, anchor.unwrap_or(&applied.file), danger, selection));
-            outcome.unfounded.push((Arc::clone(&applied.file), FindingId::of(&applied.fixable.finding)));
+        for (applied, danger) in list_changes_withheld_as_harmful(search, &progress, *index) {
+            outcome.unfixed.push(UnfixedFinding::withheld_for_danger(
+                &applied.fixable,
+                anchor.unwrap_or(&applied.file),
+                danger,
+                selection,
+            ));
+            outcome
+                .unrecommended_fixes
+                .push((Arc::clone(&applied.file), FindingId::from_finding(&applied.fixable.finding)));
         }
-        outcome.unfounded.extend(list_unfounded(&prover, &progress, *index));
+        outcome.unrecommended_fixes.extend(list_fixes_blocked_by_ignored_resources(&prover, &progress, *index));
         let release = project.releases.list().get(*index);
-        outcome.unwritten.extend(release.and_then(|release| find_unwritten(release, search, &progress, *index)));
+        outcome
+            .unwritten
+            .extend(release.and_then(|release| report_unwritten_fixes(release, search, &progress, *index)));
     }
-    for (index, set) in progress.sets {
+    for (index, set) in progress.changed_renderings {
         let old = rendered.get(&index).and_then(|position| project.renderings.get_mut(*position));
         if let Some((old, new)) = old.zip(Rc::into_inner(set)) {
             *old = new;
@@ -94,47 +110,47 @@ pub(crate) fn fix_releases(
 
 /// Searches for edits until no release gets another fix. Returns the fixes that were made, sorted by release, and the
 /// last search of each release.
-fn search_all(
-    prover: &Prover,
-    progress: &mut Progress,
+fn search_edits_for_all_releases(
+    prover: &EditVerifier,
+    progress: &mut VerifiedEdits,
     mut pending: Vec<usize>,
-) -> (Vec<Made>, BTreeMap<usize, Search>) {
-    let (mut made, mut searches) = (Vec::new(), BTreeMap::<usize, Search>::new());
+) -> (Vec<VerifiedFix>, BTreeMap<usize, EditSearch>) {
+    let (mut made, mut searches) = (Vec::new(), BTreeMap::<usize, EditSearch>::new());
     loop {
         let count = made.len();
         for index in std::mem::take(&mut pending) {
-            let (Some(release), Some(Some(state))) = (prover.releases.list().get(index), progress.states.get(&index))
+            let (Some(release), Some(Some(state))) = (prover.releases.list().get(index), progress.releases.get(&index))
             else {
                 continue;
             };
-            if state.steps.is_empty() && state.suggested.is_empty() {
+            if state.fixes.is_empty() && state.suggestions.is_empty() {
                 continue;
             }
             let Some(values) = prover.load_release_values(index) else { continue };
             let owns_chart = prover.releases.has_own_chart(release) && !state.is_public_chart;
-            let sources = Sources {
+            let sources = ReleaseSources {
                 files: prover.files,
                 values,
                 selection: prover.selection,
                 chart: prover.releases.find_chart(release),
                 owns_chart,
             };
-            let mut search = Search::run(prover, progress, index, &sources);
-            made.append(&mut search.made);
+            let mut search = EditSearch::apply_fixes_and_suggestions(prover, progress, index, &sources);
+            made.append(&mut search.verified_fixes);
             pending.extend(search.waits_for_others.then_some(index));
             if let Some(earlier) = searches.remove(&index) {
-                search.followed.splice(..0, earlier.followed);
+                search.written_suggestions.splice(..0, earlier.written_suggestions);
             }
             searches.insert(index, search);
         }
         if made.len() == count {
-            made.sort_by_key(|verified| (verified.release, verified.step.applied.owner, verified.step.id.clone()));
+            made.sort_by_key(|verified| (verified.release, verified.fix.applied.owner, verified.fix.id.clone()));
             return (made, searches);
         }
     }
 }
 
-fn describe(Made { fix, attempt, .. }: &Made) -> Applied {
+fn convert_to_summary_entry(VerifiedFix { fix, attempt, .. }: &VerifiedFix) -> AppliedFileFix {
     let mut applied = fix.applied.clone();
     applied.fixable.alternatives.clear(); // The values are already written, so the summary need not suggest any.
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
@@ -149,7 +165,7 @@ fn describe(Made { fix, attempt, .. }: &Made) -> Applied {
         .values
         .first()
         .and_then(|(first, _)| first.ancestors().find(|above| keys.clone().all(|at| at.is_within(above))));
-    if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
+    if let Some(key) = shared.as_ref().map(format_dotted_key).filter(|key| !key.is_empty()) {
         applied.chosen.description = match attempt.values.as_slice() {
             // Report the number that was set, because the chart may derive the rendered numbers from it.
             [(_, number @ Value::Number(_))] => format!("set {key} to {number}"),
@@ -157,7 +173,7 @@ fn describe(Made { fix, attempt, .. }: &Made) -> Applied {
         };
     }
     if fix.sets_maxmemory() {
-        if let Some(ignored) = &attempt.note {
+        if let Some(ignored) = &attempt.ignored_value_note {
             applied.note = Some(ignored.to_string());
         } else if attempt.follows_limit {
             applied.note = Some("the template computes it from the limit, so it follows other values".to_owned());
@@ -171,67 +187,79 @@ fn describe(Made { fix, attempt, .. }: &Made) -> Applied {
 
 /// Lists a release's unapplied fixes that are based on the chart's default size, because the chart ignores the
 /// resources that the user set.
-fn list_unfounded(prover: &Prover, progress: &Progress, release_index: usize) -> Vec<(Arc<str>, FindingId)> {
+fn list_fixes_blocked_by_ignored_resources(
+    prover: &EditVerifier,
+    progress: &VerifiedEdits,
+    release_index: usize,
+) -> Vec<(Arc<str>, FindingId)> {
     let (Some(Some(state)), Some(values)) =
-        (progress.states.get(&release_index), prover.load_release_values(release_index))
+        (progress.releases.get(&release_index), prover.load_release_values(release_index))
     else {
         return Vec::new();
     };
-    let merged = &values.merged(&progress.drafts);
-    let blocked_fixes =
-        state.steps.iter().filter(|fix| Keys { step, merged_values: merged }.describe_ignored_resources().is_some());
+    let merged = &values.merge_with_chart_defaults(&progress.drafts);
+    let blocked_fixes = state
+        .fixes
+        .iter()
+        .filter(|fix| ValuesKeyFinder { fix, merged_values: merged }.find_ignored_resources_blocker().is_some());
     blocked_fixes.map(|fix| (Arc::clone(&fix.applied.file), fix.id.clone())).collect()
 }
 
 /// Lists the fixes and suggestions that are withheld because deploying them would harm the running release.
-fn list_held<'a>(search: &'a Search, progress: &'a Progress, release_index: usize) -> Vec<(&'a Applied, &'a Danger)> {
-    let Some(Some(state)) = progress.states.get(&release_index) else { return Vec::new() };
+fn list_changes_withheld_as_harmful<'a>(
+    search: &'a EditSearch,
+    progress: &'a VerifiedEdits,
+    release_index: usize,
+) -> Vec<(&'a AppliedFileFix, &'a Danger)> {
+    let Some(Some(state)) = progress.releases.get(&release_index) else { return Vec::new() };
     let mut withheld = Vec::new();
     let refusals = search.refusals.iter().map(|(id, refusal)| (id, &refusal.reason));
-    for (id, reason) in refusals.chain(search.not_followed.iter().map(|(id, reason)| (id, reason))) {
-        if let Unwritable::Harmful(danger) = reason {
-            let applied = state.list_planned().find(|applied| FindingId::of(&applied.fixable.finding) == *id);
+    for (id, reason) in refusals.chain(search.unwritten_suggestions.iter().map(|(id, reason)| (id, reason))) {
+        if let UnwritableReason::Harmful(danger) = reason {
+            let applied = state
+                .list_planned_fixes_and_suggestions()
+                .find(|applied| FindingId::from_finding(&applied.fixable.finding) == *id);
             withheld.extend(applied.map(|applied| (applied, &**danger)));
         }
     }
     withheld
 }
 
-fn find_unwritten(
+fn report_unwritten_fixes(
     release: &HelmRelease,
-    search: &Search,
-    progress: &Progress,
+    search: &EditSearch,
+    progress: &VerifiedEdits,
     release_index: usize,
-) -> Option<Unwritten> {
-    let is_withheld = |reason: &Unwritable| matches!(reason, Unwritable::Harmful(_));
+) -> Option<UnwrittenReleaseFixes> {
+    let is_withheld = |reason: &UnwritableReason| matches!(reason, UnwritableReason::Harmful(_));
     let mut reasons: Vec<_> = search
-        .not_followed
+        .unwritten_suggestions
         .iter()
         .filter(|(_, reason)| !is_withheld(reason))
         .map(|(id, reason)| (id.rule.clone(), reason.to_string()))
         .collect();
     let mut values = Value::Null;
-    for fix in list_open(progress, release_index) {
+    for fix in list_fixes_for_current_findings(progress, release_index) {
         let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.reason)) else {
             continue;
         };
         reasons.push((fix.id.rule.clone(), refusal.reason.to_string()));
         for (at, value) in &refusal.values {
-            let joined = join_additions(find(&values, at), value);
-            set(&mut values, at, joined);
+            let joined = merge_appended_lines_or_items(find_non_null_value(&values, at), value);
+            set_value_creating_parents(&mut values, at, joined);
         }
     }
-    if let Some(Some(state)) = progress.states.get(&release_index) {
-        for fix in state.steps.iter().filter(|fix| !state.proof.before.has(&fix.id)) {
-            add_later_directive(&mut values, fix);
+    if let Some(Some(state)) = progress.releases.get(&release_index) {
+        for fix in state.fixes.iter().filter(|fix| !state.proof.before.has_finding(&fix.id)) {
+            add_dependent_directive_to_values(&mut values, fix);
         }
     }
     let (title, file) = (release.title.clone(), Arc::clone(&release.anchor.file));
-    (!reasons.is_empty()).then_some(Unwritten { title, file, reasons, values })
+    (!reasons.is_empty()).then_some(UnwrittenReleaseFixes { title, file, reasons, values })
 }
 
 /// Merges two values for the same key, each of which appends its own lines or items to a common prefix.
-fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
+fn merge_appended_lines_or_items(earlier: Option<&Value>, later: &Value) -> Value {
     match (earlier, later) {
         (Some(Value::String(earlier)), Value::String(later)) if later.contains('\n') => {
             let added =
@@ -251,11 +279,14 @@ fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
 
 /// Adds a directive to the `values` that are printed for the user to paste. The directive only becomes necessary once
 /// those values are set.
-fn add_later_directive(values: &mut Value, fix: &RenderedFix) -> Option<()> {
+fn add_dependent_directive_to_values(values: &mut Value, fix: &RenderedFix) -> Option<()> {
     let [Edit::Directive { name, value, .. }] = fix.edits() else { return None };
     let keys = fix.container.as_ref()?.section?.directives?;
-    let prefix: String = fix.prefix.segments().map(|key| key + ".").collect();
-    let (at, lines) = assign_edit(values, &ValueEdit::Directive(keys.build_directive_edit(&prefix, name, value, &[])))?;
-    find(values, &at).filter(|earlier| earlier.is_string())?;
-    set(values, &at, lines).map(drop)
+    let prefix: String = fix.subchart_prefix.segments().map(|key| key + ".").collect();
+    let (at, lines) = convert_edit_to_assignment(
+        values,
+        &ValueEdit::Directive(keys.build_directive_edit(&prefix, name, value, &[])),
+    )?;
+    find_non_null_value(values, &at).filter(|earlier| earlier.is_string())?;
+    set_value_creating_parents(values, &at, lines).map(drop)
 }

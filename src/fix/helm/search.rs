@@ -4,111 +4,134 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::attempt::{Attempt, Sources};
-use super::prover::{Progress, Prover, Rejection};
+use super::attempt::{HelmEditAttempt, ReleaseSources};
+use super::prover::{EditRejection, EditVerifier, VerifiedEdits};
 use super::state::RenderedFix;
-use super::tree::Assignment;
-use super::unwritable::Unwritable;
+use super::tree::ValueAssignment;
+use super::unwritable::UnwritableReason;
 use crate::fix::finding_id::FindingId;
-use crate::fix::plan::Applied;
-use crate::fix::proof::Tolerance;
+use crate::fix::plan::AppliedFileFix;
+use crate::fix::proof::LenientCheckOptions;
 use crate::rules::Stage;
 
 /// The maximum number of candidate edits that are tried for one fix.
 const MAX_ATTEMPTS: usize = 6;
 
 /// A fix that a verified edit implements, in the target release or in another release that reads the same file.
-pub(super) struct Made {
+pub(super) struct VerifiedFix {
     pub(super) release: usize,
-    pub(super) step: Rc<RenderedFix>,
-    pub(super) attempt: Attempt,
+    pub(super) fix: Rc<RenderedFix>,
+    pub(super) attempt: HelmEditAttempt,
 }
 
 /// A candidate edit that was not written: the reason, and the values that the user could set by hand.
-pub(super) struct Refusal {
-    pub(super) reason: Unwritable,
-    pub(super) values: Vec<Assignment>,
+pub(super) struct RefusedEdit {
+    pub(super) reason: UnwritableReason,
+    pub(super) values: Vec<ValueAssignment>,
 }
 
 #[derive(Default)]
-pub(super) struct Search {
-    pub(super) made: Vec<Made>,
-    pub(super) refusals: BTreeMap<FindingId, Refusal>,
+pub(super) struct EditSearch {
+    pub(super) verified_fixes: Vec<VerifiedFix>,
+    pub(super) refusals: BTreeMap<FindingId, RefusedEdit>,
     /// The suggestions in a known chart's values that were written.
-    pub(super) followed: Vec<Applied>,
+    pub(super) written_suggestions: Vec<AppliedFileFix>,
     /// The suggestions in a known chart's values that were not written, each with the reason.
-    pub(super) not_followed: Vec<(FindingId, Unwritable)>,
+    pub(super) unwritten_suggestions: Vec<(FindingId, UnwritableReason)>,
     /// The finding and the description of each suggestion that was already tried.
-    tried: Vec<(FindingId, String)>,
+    tried_suggestions: Vec<(FindingId, String)>,
     /// True if an edit harmed another release. The edit may become harmless once that release is fixed.
     pub(super) waits_for_others: bool,
     /// The index of the next candidate edit to try for each finding.
-    next: BTreeMap<FindingId, usize>,
+    next_attempt_indices: BTreeMap<FindingId, usize>,
     /// True once a batch of edits has done harm. From then on, each edit is tried alone.
-    goes_singly: bool,
+    tries_edits_one_at_a_time: bool,
 }
 
-impl Search {
+impl EditSearch {
     /// Applies the fixes of a release, and then its suggestions. A suggestion may make further fixes necessary.
-    pub(super) fn run(prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> Self {
-        let mut search = Self::make_fixes(prover, progress, release_index, sources);
-        while search.try_next(prover, progress, release_index, sources)
-            || search.follow_next(prover, progress, release_index, sources)
+    pub(super) fn apply_fixes_and_suggestions(
+        prover: &EditVerifier,
+        progress: &mut VerifiedEdits,
+        release_index: usize,
+        sources: &ReleaseSources,
+    ) -> Self {
+        let mut search = Self::search_edits_for_fixes(prover, progress, release_index, sources);
+        while search.try_next_fix_edits(prover, progress, release_index, sources)
+            || search.try_next_suggestion(prover, progress, release_index, sources)
         {}
         search
     }
 
     /// Tries to write the next untried suggestion. Returns false if there is none.
-    fn follow_next(
+    fn try_next_suggestion(
         &mut self,
-        prover: &Prover,
-        progress: &mut Progress,
+        prover: &EditVerifier,
+        progress: &mut VerifiedEdits,
         release_index: usize,
-        sources: &Sources,
+        sources: &ReleaseSources,
     ) -> bool {
-        let Some(Some(state)) = progress.states.get(&release_index) else { return false };
-        let identify =
-            |applied: &Applied| (FindingId::of(&applied.fixable.finding), applied.chosen.description.clone());
+        let Some(Some(state)) = progress.releases.get(&release_index) else { return false };
+        let identify = |applied: &AppliedFileFix| {
+            (FindingId::from_finding(&applied.fixable.finding), applied.chosen.description.clone())
+        };
         let Some(mut applied) =
-            state.suggested.iter().find(|applied| !self.tried.contains(&identify(applied))).cloned()
+            state.suggestions.iter().find(|applied| !self.tried_suggestions.contains(&identify(applied))).cloned()
         else {
             return false;
         };
-        self.tried.push(identify(&applied));
-        let id = FindingId::of(&applied.fixable.finding);
-        let tolerance =
-            Tolerance { announced: &applied.fixable.possible_follow_up_rules, is_new: sources.selection.is_new() };
-        let mut reason = Unwritable::NoEffect;
-        for attempt in sources.list_for_values(&applied.chosen.values, &progress.drafts) {
-            let (Some(file), None) = (attempt.file, &attempt.obstacle) else {
-                reason = attempt.obstacle.unwrap_or(reason);
+        self.tried_suggestions.push(identify(&applied));
+        let id = FindingId::from_finding(&applied.fixable.finding);
+        let tolerance = LenientCheckOptions {
+            announced_rules: &applied.fixable.possible_follow_up_rules,
+            is_new: sources.selection.assumes_nothing_is_deployed(),
+        };
+        let mut reason = UnwritableReason::NoEffect;
+        for attempt in sources.list_attempts_for_value_edits(&applied.chosen.values, &progress.drafts) {
+            let (Some(file), None) = (attempt.file, &attempt.blocker) else {
+                reason = attempt.blocker.unwrap_or(reason);
                 continue;
             };
-            match prover.prove(progress, &attempt.drafts, release_index, std::slice::from_ref(&id), Some(&tolerance)) {
+            match prover.verify_and_accept_drafts(
+                progress,
+                &attempt.drafts,
+                release_index,
+                std::slice::from_ref(&id),
+                Some(&tolerance),
+            ) {
                 Ok(_) => {
                     (applied.changed_file, applied.chosen.description) =
                         (file, attempt.description.unwrap_or(applied.chosen.description));
-                    self.followed.push(applied);
-                    self.next.retain(|id, _| !self.made.iter().any(|made| made.step.id == *id));
-                    self.reopen_postponed();
+                    self.written_suggestions.push(applied);
+                    self.next_attempt_indices
+                        .retain(|id, _| !self.verified_fixes.iter().any(|made| made.fix.id == *id));
+                    self.allow_retry_of_postponed_edits();
                     return true;
                 }
-                Err(Rejection::Own(rejection_reason) | Rejection::Other(rejection_reason)) => reason = rejection_reason,
-                Err(Rejection::NoEffect(_)) => {}
+                Err(
+                    EditRejection::HarmsOwnRelease(rejection_reason)
+                    | EditRejection::HarmsOtherRelease(rejection_reason),
+                ) => reason = rejection_reason,
+                Err(EditRejection::NoEffect(_)) => {}
             }
         }
-        self.not_followed.push((id, reason));
+        self.unwritten_suggestions.push((id, reason));
         true
     }
 
-    fn make_fixes(prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> Self {
+    fn search_edits_for_fixes(
+        prover: &EditVerifier,
+        progress: &mut VerifiedEdits,
+        release_index: usize,
+        sources: &ReleaseSources,
+    ) -> Self {
         let (start, mut first_attempt_indices, mut refusals) =
             (progress.clone(), BTreeMap::<FindingId, usize>::new(), BTreeMap::new());
         loop {
-            let mut search = Self { next: first_attempt_indices.clone(), refusals, ..Self::default() };
-            while search.try_next(prover, progress, release_index, sources) {}
-            let incomplete = search.find_halves(&start, progress, release_index);
-            let endangering = search.find_too_wide(progress, release_index);
+            let mut search = Self { next_attempt_indices: first_attempt_indices.clone(), refusals, ..Self::default() };
+            while search.try_next_fix_edits(prover, progress, release_index, sources) {}
+            let incomplete = search.list_incomplete_limit_and_maxmemory_fixes(&start, progress, release_index);
+            let endangering = search.list_limit_fixes_endangering_other_releases(progress, release_index);
             if incomplete.is_empty() && endangering.is_empty() {
                 return search;
             }
@@ -116,7 +139,7 @@ impl Search {
                 search
                     .refusals
                     .entry(id.clone())
-                    .or_insert(Refusal { reason: Unwritable::HalfOfLimit, values: Vec::new() });
+                    .or_insert(RefusedEdit { reason: UnwritableReason::LimitWithoutMaxmemory, values: Vec::new() });
                 *first_attempt_indices.entry(id.clone()).or_insert(0) +=
                     if incomplete.contains(id) { MAX_ATTEMPTS } else { 1 };
             }
@@ -126,12 +149,20 @@ impl Search {
 
     /// Lists the fixes that added memory limits to this release, if they also limit a server of another release that
     /// gets no maxmemory.
-    fn find_too_wide(&self, progress: &Progress, release_index: usize) -> Vec<FindingId> {
-        let limits = self.made.iter().filter(|made| made.step.stage() == Some(Stage::Limit));
-        let (own, others): (Vec<&Made>, Vec<&Made>) = limits.partition(|made| made.release == release_index);
+    fn list_limit_fixes_endangering_other_releases(
+        &self,
+        progress: &VerifiedEdits,
+        release_index: usize,
+    ) -> Vec<FindingId> {
+        let limits = self.verified_fixes.iter().filter(|made| made.fix.stage() == Some(Stage::Limit));
+        let (own, others): (Vec<&VerifiedFix>, Vec<&VerifiedFix>) =
+            limits.partition(|made| made.release == release_index);
         for other in others {
-            if list_open(progress, other.release).iter().any(|fix| is_maxmemory_of(fix, &other.step)) {
-                return own.iter().map(|made| made.step.id.clone()).collect();
+            if list_fixes_for_current_findings(progress, other.release)
+                .iter()
+                .any(|fix| sets_maxmemory_for_same_server(fix, &other.fix))
+            {
+                return own.iter().map(|made| made.fix.id.clone()).collect();
             }
         }
         Vec::new()
@@ -139,14 +170,23 @@ impl Search {
 
     /// Lists the fixes of each server that got a memory limit without its maxmemory, or the reverse. Under a new limit,
     /// a server without maxmemory is OOM-killed when it is full.
-    fn find_halves(&self, initial_progress: &Progress, progress: &Progress, release_index: usize) -> Vec<FindingId> {
-        let (before, remaining) = (list_open(initial_progress, release_index), list_open(progress, release_index));
+    fn list_incomplete_limit_and_maxmemory_fixes(
+        &self,
+        initial_progress: &VerifiedEdits,
+        progress: &VerifiedEdits,
+        release_index: usize,
+    ) -> Vec<FindingId> {
+        let (before, remaining) = (
+            list_fixes_for_current_findings(initial_progress, release_index),
+            list_fixes_for_current_findings(progress, release_index),
+        );
         let mut incomplete = Vec::new();
         for limit in before.iter().filter(|fix| fix.stage() == Some(Stage::Limit)) {
             let mut group: Vec<&FindingId> = vec![&limit.id];
-            group.extend(before.iter().filter(|fix| is_maxmemory_of(fix, limit)).map(|fix| &fix.id));
-            let is_made =
-                |id: &&FindingId| self.made.iter().any(|made| made.release == release_index && made.step.id == **id);
+            group.extend(before.iter().filter(|fix| sets_maxmemory_for_same_server(fix, limit)).map(|fix| &fix.id));
+            let is_made = |id: &&FindingId| {
+                self.verified_fixes.iter().any(|made| made.release == release_index && made.fix.id == **id)
+            };
             if group.iter().any(is_made) && remaining.iter().any(|fix| group.contains(&&fix.id)) {
                 incomplete.extend(group.into_iter().cloned());
             }
@@ -155,49 +195,60 @@ impl Search {
     }
 
     /// Tries the next candidate edits for the remaining fixes. Returns false if there are none.
-    fn try_next(&mut self, prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> bool {
-        let (mut drafts, mut tried) = (progress.drafts.clone(), Vec::<(FindingId, Attempt)>::new());
-        for fix in list_open(progress, release_index) {
-            if tried.iter().any(|(id, _)| *id == fix.id) || (self.goes_singly && !tried.is_empty()) {
+    fn try_next_fix_edits(
+        &mut self,
+        prover: &EditVerifier,
+        progress: &mut VerifiedEdits,
+        release_index: usize,
+        sources: &ReleaseSources,
+    ) -> bool {
+        let (mut drafts, mut tried) = (progress.drafts.clone(), Vec::<(FindingId, HelmEditAttempt)>::new());
+        for fix in list_fixes_for_current_findings(progress, release_index) {
+            if tried.iter().any(|(id, _)| *id == fix.id) || (self.tries_edits_one_at_a_time && !tried.is_empty()) {
                 continue;
             }
-            while let Some(attempt) = self.number(&fix.id).and_then(|number| sources.attempt(&fix, &drafts, number)) {
-                let Some(reason) = attempt.obstacle.clone() else {
+            while let Some(attempt) = self
+                .next_attempt_index(&fix.id)
+                .and_then(|number| sources.build_nth_attempt_for_fix(&fix, &drafts, number))
+            {
+                let Some(reason) = attempt.blocker.clone() else {
                     drafts = attempt.drafts.clone();
                     tried.push((fix.id.clone(), attempt));
                     break;
                 };
-                self.refuse(&fix.id, reason, attempt.values);
+                self.record_refusal_and_advance(&fix.id, reason, attempt.values);
             }
         }
         let Some((_, first)) = tried.first() else { return false };
         let findings: Vec<FindingId> = tried.iter().map(|(id, _)| id.clone()).collect();
         let result = if drafts == progress.drafts {
-            Err(Rejection::NoEffect(findings.clone()))
+            Err(EditRejection::NoEffect(findings.clone()))
         } else {
-            prover.prove(progress, &drafts, release_index, &findings, None)
+            prover.verify_and_accept_drafts(progress, &drafts, release_index, &findings, None)
         };
-        self.waits_for_others |= matches!(result, Err(Rejection::Other(_)));
+        self.waits_for_others |= matches!(result, Err(EditRejection::HarmsOtherRelease(_)));
         match result {
             Ok(fixed) => {
                 for (release, fix) in fixed {
                     let matching = tried.iter().filter(|(id, _)| id.rule == fix.id.rule);
                     let matching = matching.max_by_key(|(id, _)| (*id == fix.id, id.subject == fix.id.subject));
                     let attempt = matching.map_or(first, |(_, attempt)| attempt).clone();
-                    self.made.push(Made { release, fix, attempt });
+                    self.verified_fixes.push(VerifiedFix { release, fix, attempt });
                 }
                 for id in &findings {
-                    self.advance(id);
+                    self.advance_to_next_attempt(id);
                 }
-                self.reopen_postponed();
+                self.allow_retry_of_postponed_edits();
             }
-            Err(Rejection::NoEffect(remaining)) => remaining.iter().for_each(|id| self.advance(id)),
-            Err(_) if tried.len() > 1 => self.goes_singly = true,
+            Err(EditRejection::NoEffect(remaining)) => remaining.iter().for_each(|id| self.advance_to_next_attempt(id)),
+            Err(_) if tried.len() > 1 => self.tries_edits_one_at_a_time = true,
             // Values that harm their own release are not recorded, so that they are not suggested to the user.
-            Err(Rejection::Own(reason)) => findings.iter().for_each(|id| self.refuse(id, reason.clone(), Vec::new())),
-            Err(Rejection::Other(reason)) => {
+            Err(EditRejection::HarmsOwnRelease(reason)) => {
+                findings.iter().for_each(|id| self.record_refusal_and_advance(id, reason.clone(), Vec::new()))
+            }
+            Err(EditRejection::HarmsOtherRelease(reason)) => {
                 for id in &findings {
-                    self.refuse(id, reason.clone(), first.values.clone());
+                    self.record_refusal_and_advance(id, reason.clone(), first.values.clone());
                 }
             }
         }
@@ -205,43 +256,43 @@ impl Search {
     }
 
     /// Allows another attempt for the edits that were postponed until another change was made.
-    fn reopen_postponed(&mut self) {
-        for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.reason.is_postponement()) {
-            self.next.remove(&id);
+    fn allow_retry_of_postponed_edits(&mut self) {
+        for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.reason.only_waits_for_another_change()) {
+            self.next_attempt_indices.remove(&id);
         }
-        for (id, _) in self.not_followed.extract_if(.., |(_, reason)| reason.is_postponement()) {
-            self.tried.retain(|(tried, _)| *tried != id);
+        for (id, _) in self.unwritten_suggestions.extract_if(.., |(_, reason)| reason.only_waits_for_another_change()) {
+            self.tried_suggestions.retain(|(tried, _)| *tried != id);
         }
     }
 
-    fn number(&self, id: &FindingId) -> Option<usize> {
-        Some(self.next.get(id).copied().unwrap_or(0)).filter(|number| *number < MAX_ATTEMPTS)
+    fn next_attempt_index(&self, id: &FindingId) -> Option<usize> {
+        Some(self.next_attempt_indices.get(id).copied().unwrap_or(0)).filter(|number| *number < MAX_ATTEMPTS)
     }
 
-    fn advance(&mut self, id: &FindingId) {
-        *self.next.entry(id.clone()).or_insert(0) += 1;
+    fn advance_to_next_attempt(&mut self, id: &FindingId) {
+        *self.next_attempt_indices.entry(id.clone()).or_insert(0) += 1;
     }
 
-    fn refuse(&mut self, id: &FindingId, reason: Unwritable, values: Vec<Assignment>) {
-        self.advance(id);
-        let is_better = |known: &Refusal| match (&known.reason, &reason) {
-            (Unwritable::Harmful(_), _) => false,
-            (_, Unwritable::Harmful(_)) => true,
+    fn record_refusal_and_advance(&mut self, id: &FindingId, reason: UnwritableReason, values: Vec<ValueAssignment>) {
+        self.advance_to_next_attempt(id);
+        let is_better = |known: &RefusedEdit| match (&known.reason, &reason) {
+            (UnwritableReason::Harmful(_), _) => false,
+            (_, UnwritableReason::Harmful(_)) => true,
             _ => known.values.is_empty() && !values.is_empty(),
         };
         if self.refusals.get(id).is_none_or(is_better) {
-            self.refusals.insert(id.clone(), Refusal { reason, values });
+            self.refusals.insert(id.clone(), RefusedEdit { reason, values });
         }
     }
 }
 
-fn is_maxmemory_of(fix: &RenderedFix, limit_fix: &RenderedFix) -> bool {
+fn sets_maxmemory_for_same_server(fix: &RenderedFix, limit_fix: &RenderedFix) -> bool {
     fix.sets_maxmemory() && fix.id.workload == limit_fix.id.workload && fix.id.subject == limit_fix.id.subject
 }
 
 /// Lists the planned fixes whose findings the release has now. The other planned fixes only become necessary after
 /// these.
-pub(super) fn list_open(progress: &Progress, release_index: usize) -> Vec<Rc<RenderedFix>> {
-    let Some(Some(state)) = progress.states.get(&release_index) else { return Vec::new() };
-    state.steps.iter().filter(|fix| state.proof.before.has(&fix.id)).cloned().collect()
+pub(super) fn list_fixes_for_current_findings(progress: &VerifiedEdits, release_index: usize) -> Vec<Rc<RenderedFix>> {
+    let Some(Some(state)) = progress.releases.get(&release_index) else { return Vec::new() };
+    state.fixes.iter().filter(|fix| state.proof.before.has_finding(&fix.id)).cloned().collect()
 }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::tree::{below, list_nodes};
+use super::tree::{append_keys_to_pointer, list_values_breadth_first};
 use crate::fix::finding_id::FindingId;
-use crate::fix::plan::{Applied, ObjectChange, PlannedFixes};
-use crate::fix::proof::{Proof, Rendering};
-use crate::fix::round::config_maps;
-use crate::fix::selection::Selection;
+use crate::fix::plan::{AppliedFileFix, ObjectChangeByFix, PlannedFixes};
+use crate::fix::proof::{Rendering, RenderingVerifier};
+use crate::fix::round::list_referenced_config_maps;
+use crate::fix::selection::FixSelection;
 use crate::kubernetes::Pointer;
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, list_subcharts};
 use crate::patch::stages::stage_of_finding;
@@ -22,7 +22,7 @@ use crate::workload::{ChartRelease, ChartSection, Role, Topology};
 
 /// The rendered Redis container that a fix applies to.
 #[derive(Clone)]
-pub(super) struct Container {
+pub(super) struct RenderedContainer {
     pub(super) name: String,
     pub(super) at: Pointer,
     pub(super) release: Option<ChartRelease>,
@@ -35,7 +35,7 @@ pub(super) struct Container {
 }
 
 /// The `resources` of a server in a rendered object.
-pub(super) struct Resources {
+pub(super) struct ServerResources {
     pub(super) template: Option<String>,
     pub(super) object: Arc<Value>,
     pub(super) at: Pointer,
@@ -44,18 +44,18 @@ pub(super) struct Resources {
 /// One fix, as a change of a rendered object.
 pub(super) struct RenderedFix {
     pub(super) id: FindingId,
-    pub(super) applied: Applied,
+    pub(super) applied: AppliedFileFix,
     pub(super) old: Arc<Value>,
     pub(super) new: Arc<Value>,
-    pub(super) container: Option<Container>,
+    pub(super) container: Option<RenderedContainer>,
     /// The `resources` of the servers that the change affects.
-    pub(super) resources: Vec<Resources>,
+    pub(super) resources: Vec<ServerResources>,
     /// The name of the release's chart.
     pub(super) chart: String,
     /// The path of the object's template in the release's chart; `None` if the object comes from a subchart.
     pub(super) template: Option<String>,
     /// The path in the values of the subchart that renders the object; the root for the main chart.
-    pub(super) prefix: Pointer,
+    pub(super) subchart_prefix: Pointer,
     /// The top-level keys of the values that seem meant for a Redis server, but affect none.
     pub(super) unread_keys: Vec<&'static str>,
 }
@@ -75,42 +75,46 @@ impl RenderedFix {
 }
 
 #[derive(Clone)]
-pub(super) struct State {
-    pub(super) proof: Proof,
+pub(super) struct RenderedRelease {
+    pub(super) proof: RenderingVerifier,
     /// The planned fixes, in order. A later fix may depend on an earlier fix.
-    pub(super) steps: Vec<Rc<RenderedFix>>,
+    pub(super) fixes: Vec<Rc<RenderedFix>>,
     /// The values of a known chart that `--suggested` would set.
-    pub(super) suggested: Vec<Applied>,
+    pub(super) suggestions: Vec<AppliedFileFix>,
     /// True if the release's chart is in Plimsoll's table of public charts. A copy in the repository is then vendored.
     pub(super) is_public_chart: bool,
     /// The sum of the memory requests, in bytes.
-    pub(super) requested: u64,
+    pub(super) requested_memory_bytes: u64,
 }
 
-impl State {
+impl RenderedRelease {
     /// Tolerates the findings in `after` about a request below a newly added limit. Only the limit is written into a
     /// chart's defaults, and the request is raised later.
-    pub(super) fn allow_low_requests(&mut self, after: &Self) {
-        for request in after.steps.iter().filter(|fix| fix.stage() == Some(Stage::Request)) {
-            if self.steps.iter().any(|fix| fix.stage() == Some(Stage::Limit) && fix.id.workload == request.id.workload)
+    pub(super) fn tolerate_requests_below_new_limits(&mut self, after: &Self) {
+        for request in after.fixes.iter().filter(|fix| fix.stage() == Some(Stage::Request)) {
+            if self.fixes.iter().any(|fix| fix.stage() == Some(Stage::Limit) && fix.id.workload == request.id.workload)
             {
-                self.proof.allow_finding(&request.id);
+                self.proof.allow_new_finding(&request.id);
             }
         }
     }
 
     /// Lists the release's planned fixes, and then its suggestions for the chart's values.
-    pub(super) fn list_planned(&self) -> impl Iterator<Item = &Applied> {
-        self.steps.iter().map(|fix| &fix.applied).chain(&self.suggested)
+    pub(super) fn list_planned_fixes_and_suggestions(&self) -> impl Iterator<Item = &AppliedFileFix> {
+        self.fixes.iter().map(|fix| &fix.applied).chain(&self.suggestions)
     }
 
     /// Plans the fixes for a rendered release. `set` is unchanged when this returns.
-    pub(super) fn of(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
-        let before = Rendering::of(set, policies);
-        let (containers, is_public_chart) = list_containers(set, policies);
+    pub(super) fn plan_fixes_for_rendering(
+        set: &mut ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) -> Self {
+        let before = Rendering::from_manifests(set, policies);
+        let (containers, is_public_chart) = index_containers_and_detect_public_chart(set, policies);
         let mut plan = PlannedFixes::default();
-        plan.run(set, policies, selection);
-        let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::of(set, policies) };
+        plan.apply_harmless_fixes(set, policies, selection);
+        let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };
         let unread_keys = set.list_unread_keys();
         let mut steps = Vec::new();
         let workloads = if plan.changes.is_empty() { Vec::new() } else { set.workloads_under(Some(policies)) };
@@ -121,46 +125,54 @@ impl State {
             let name = applied.fixable.container.clone().unwrap_or_default();
             let container = containers.get(&(applied.owner, name)).cloned();
             steps.push(Rc::new(RenderedFix {
-                id: FindingId::of(&applied.fixable.finding),
+                id: FindingId::from_finding(&applied.fixable.finding),
                 applied: applied.clone(),
                 old: Arc::clone(&change.old),
                 new: Arc::clone(&change.new),
-                resources: list_resources(set, &workloads, change, container.as_ref()),
+                resources: list_resources_affected_by_change(set, &workloads, change, container.as_ref()),
                 container,
                 chart: source.split('/').next().unwrap_or_default().to_owned(),
-                template: find_own_template(set, change.document),
+                template: find_template_path_in_main_chart(set, change.document),
                 unread_keys: unread_keys.clone(),
-                prefix: below(&Pointer::root(), subcharts),
+                subchart_prefix: append_keys_to_pointer(&Pointer::root(), subcharts),
             }));
         }
-        let proof = Proof::new(before, intended, plan.applied.values());
+        let proof = RenderingVerifier::new(before, intended, plan.applied.values());
         drop(workloads);
-        plan.take_back(set);
-        let mut suggested = plan.in_values;
-        suggested.retain(|suggestion| !is_left_to_fixes(suggestion, &containers));
-        Self { proof, steps, suggestions: suggested, is_public_chart, requested: plan.requested }
+        plan.revert_all_fixes(set);
+        let mut suggested = plan.helm_value_suggestions;
+        suggested.retain(|suggestion| !should_skip_sizing_suggestion(suggestion, &containers));
+        Self {
+            proof,
+            fixes: steps,
+            suggestions: suggested,
+            is_public_chart,
+            requested_memory_bytes: plan.original_request_bytes,
+        }
     }
 }
 
 /// Returns the path of an object's template in the release's chart; `None` if the object comes from a subchart.
-fn find_own_template(set: &ManifestSet, document: DocumentId) -> Option<String> {
+fn find_template_path_in_main_chart(set: &ManifestSet, document: DocumentId) -> Option<String> {
     let source = set.document(document)?.find_template().filter(|source| list_subcharts(source).is_empty())?;
     Some(source.split_once('/')?.1.to_owned())
 }
 
 /// Lists the `resources` that a change affects: those of the fix's container, of an operator's custom resource, or of
 /// all servers that read the changed ConfigMap.
-fn list_resources(
+fn list_resources_affected_by_change(
     set: &ManifestSet,
     workloads: &[ManifestWorkload],
-    change: &ObjectChange,
-    container: Option<&Container>,
-) -> Vec<Resources> {
+    change: &ObjectChangeByFix,
+    container: Option<&RenderedContainer>,
+) -> Vec<ServerResources> {
     let mut resources = Vec::new();
     for workload in workloads {
         let Some(id) = set.find_id(workload, workload.name()) else { continue };
         let is_changed = id == change.document;
-        if !is_changed && !config_maps(workload).any(|name| set.find_id(workload, name) == Some(change.document)) {
+        if !is_changed
+            && !list_referenced_config_maps(workload).any(|name| set.find_id(workload, name) == Some(change.document))
+        {
             continue;
         }
         let object = workload.resource();
@@ -168,20 +180,27 @@ fn list_resources(
             Some(container) if is_changed => vec![container.at.key("resources")],
             Some(_) => workload.workload.servers().map(|server| server.at.key("resources")).collect(),
             None => {
-                let nodes = list_nodes(object, &Pointer::new("/spec")).into_iter();
+                let nodes = list_values_breadth_first(object, &Pointer::new("/spec")).into_iter();
                 let limited = nodes.filter(|(_, node)| node.pointer("/limits/memory").is_some()).map(|(at, _)| at);
                 limited.filter(|at| !at.as_str().to_ascii_lowercase().contains("exporter")).collect()
             }
         };
         for at in places {
-            resources.push(Resources { template: find_own_template(set, id), object: Arc::clone(object), at });
+            resources.push(ServerResources {
+                template: find_template_path_in_main_chart(set, id),
+                object: Arc::clone(object),
+                at,
+            });
         }
     }
     resources
 }
 
 /// Returns the Redis containers by workload and name, and true if the release's main chart is a known public chart.
-fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(DocumentId, String), Container>, bool) {
+fn index_containers_and_detect_public_chart(
+    set: &ManifestSet,
+    policies: &Policies,
+) -> (BTreeMap<(DocumentId, String), RenderedContainer>, bool) {
     let (mut containers, mut is_public_chart) = (BTreeMap::new(), false);
     for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
         let Some(id) = set.find_id(workload, workload.name()) else { continue };
@@ -199,7 +218,7 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let (has_stand_in, topology) = (workload.has_stand_in(), model.topology);
-            let container = Container { name, at, release, section, topology, lacks_maxmemory, has_stand_in };
+            let container = RenderedContainer { name, at, release, section, topology, lacks_maxmemory, has_stand_in };
             containers.insert((id, container.name.clone()), container);
         }
     }
@@ -208,7 +227,10 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
 
 /// Returns true for a suggestion about memory sizes that the automatic fixes handle instead. They write a new limit
 /// together with its maxmemory, and check which sizes of a substitute chart are reliable.
-fn is_left_to_fixes(suggested: &Applied, containers: &BTreeMap<(DocumentId, String), Container>) -> bool {
+fn should_skip_sizing_suggestion(
+    suggested: &AppliedFileFix,
+    containers: &BTreeMap<(DocumentId, String), RenderedContainer>,
+) -> bool {
     let finding = &suggested.fixable.finding;
     let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
     let has_stand_in = containers.iter().any(|((id, _), container)| *id == suggested.owner && container.has_stand_in);

@@ -3,14 +3,14 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::fix::cause::Cause;
+use crate::fix::cause::FileRefusal;
 use crate::fix::danger::Danger;
-use crate::fix::proof::Disproof;
+use crate::fix::proof::VerificationFailure;
 
 #[derive(Debug, Clone, thiserror::Error)]
-pub(super) enum Unwritable {
+pub(super) enum UnwritableReason {
     #[error("{0}: {1}")]
-    Sealed(Arc<str>, Rc<Cause>),
+    Sealed(Arc<str>, Rc<FileRefusal>),
     #[error("{0} is not among the files to fix")]
     NotNamed(Arc<str>),
     #[error("the values in {0} come from a merge key, or their layout can't be edited")]
@@ -35,7 +35,7 @@ pub(super) enum Unwritable {
     #[error("the chart takes the annotation only for its Pods, which restarts them; pass --unsafe")]
     RestartsPods,
     #[error("a new memory limit and its maxmemory are only written together")]
-    HalfOfLimit,
+    LimitWithoutMaxmemory,
     #[error(
         "values can change the memory limit, and a {0} in the chart would not follow it; set it beside the limit in the \
          values of each release"
@@ -63,13 +63,13 @@ pub(super) enum Unwritable {
     #[error("{0}")]
     Harmful(Box<Danger>),
     #[error(transparent)]
-    Disproved(#[from] Disproof),
+    Disproved(#[from] VerificationFailure),
     #[error("{release} reads the same file, and there {cause}")]
     InOtherRelease { release: String, cause: Box<Self> },
 }
 
-impl Unwritable {
-    pub(super) fn is_postponement(&self) -> bool {
-        matches!(self, Self::Harmful(danger) if danger.is_postponement())
+impl UnwritableReason {
+    pub(super) fn only_waits_for_another_change(&self) -> bool {
+        matches!(self, Self::Harmful(danger) if danger.only_waits_for_another_change())
     }
 }

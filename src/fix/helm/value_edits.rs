@@ -2,8 +2,11 @@
 
 use serde_json::Value;
 
-use super::tree::{Assignment, below, find, list_nodes, merge, set};
-use crate::fix::words::{add_line, replace_value};
+use super::tree::{
+    ValueAssignment, append_keys_to_pointer, find_non_null_value, list_values_breadth_first, merge_helm_values,
+    set_value_creating_parents,
+};
+use crate::fix::words::{append_line, replace_directive_value};
 use crate::kubernetes::{Pointer, Quantity, scalar_to_string};
 use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
 
@@ -11,49 +14,49 @@ use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
 pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<Value> {
     let mut values = values.clone();
     for edit in edits {
-        let (at, new) = assign_edit(&values, edit)?;
-        set(&mut values, &at, new)?;
+        let (at, new) = convert_edit_to_assignment(&values, edit)?;
+        set_value_creating_parents(&mut values, &at, new)?;
     }
     Some(values)
 }
 
 /// Returns the path that `edit` changes in `values`, and the new value at that path.
-pub(super) fn assign_edit(values: &Value, edit: &ValueEdit) -> Option<Assignment> {
-    let at = below(&Pointer::root(), edit.key().split('.'));
-    let written = find(values, &at);
+pub(super) fn convert_edit_to_assignment(values: &Value, edit: &ValueEdit) -> Option<ValueAssignment> {
+    let at = append_keys_to_pointer(&Pointer::root(), edit.key().split('.'));
+    let written = find_non_null_value(values, &at);
     let mut new = written.cloned().unwrap_or_default();
     let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
     match edit {
-        ValueEdit::Set { value, .. } => merge(&mut new, value),
+        ValueEdit::Set { value, .. } => merge_helm_values(&mut new, value),
         ValueEdit::AtLeast { size, .. } if bytes(&scalar_to_string(&new)) < bytes(size) => new = size.as_str().into(),
         ValueEdit::AtLeast { .. } => {}
-        ValueEdit::Directive(edit) => new = set_directive(written, edit)?,
+        ValueEdit::Directive(edit) => new = set_directive_in_value(written, edit)?,
     }
     Some((at, new))
 }
 
 /// Changes a directive in place if exactly one string in the user's values sets it. Using another key would set the
 /// directive twice.
-pub(super) fn replace_own_line(release_values: &Value, edits: &[ValueEdit]) -> Option<Assignment> {
+pub(super) fn replace_users_directive_line(release_values: &Value, edits: &[ValueEdit]) -> Option<ValueAssignment> {
     let [ValueEdit::Directive(edit)] = edits else { return None };
     let start = format!("{} ", edit.name);
     let mut assignments = Vec::new();
-    for (at, node) in list_nodes(release_values, &Pointer::root()) {
+    for (at, node) in list_values_breadth_first(release_values, &Pointer::root()) {
         if let Some(text) = node.as_str().filter(|text| text.lines().any(|line| line.starts_with(&start))) {
-            assignments.push((at, set_line(text, edit).into()));
+            assignments.push((at, replace_or_add_directive_line(text, edit).into()));
         }
     }
     if assignments.len() == 1 { assignments.pop() } else { None }
 }
 
-fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value> {
+fn set_directive_in_value(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value> {
     let DirectiveEdit { name, value, form, .. } = edit;
     let added = match form {
         DirectiveForm::Whole => return Some(value.as_str().into()),
         DirectiveForm::Line { default_lines } => {
             let defaults: String = default_lines.iter().flat_map(|line| [*line, "\n"]).collect();
             let text = written.map_or(Some(""), Value::as_str)?;
-            return Some(set_line(if text.is_empty() { &defaults } else { text }, edit).into());
+            return Some(replace_or_add_directive_line(if text.is_empty() { &defaults } else { text }, edit).into());
         }
         DirectiveForm::Items(items) => items.clone(),
     };
@@ -71,17 +74,17 @@ fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value>
 
 /// Replaces a directive's value in a redis.conf text, or adds its line. The text ends with a line break, so that it is
 /// written as a block scalar.
-fn set_line(text: &str, DirectiveEdit { name, value, .. }: &DirectiveEdit) -> String {
+fn replace_or_add_directive_line(text: &str, DirectiveEdit { name, value, .. }: &DirectiveEdit) -> String {
     let old = text.lines().rev().find_map(|line| line.trim().strip_prefix(name.as_str())?.strip_prefix(' '));
-    let replaced = old.and_then(|old| replace_value(text, None, name, (old.trim(), value)));
-    replaced.unwrap_or_else(|| add_line(text, &format!("{name} {value}")))
+    let replaced = old.and_then(|old| replace_directive_value(text, None, name, (old.trim(), value)));
+    replaced.unwrap_or_else(|| append_line(text, &format!("{name} {value}")))
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::{apply_value_edits, replace_own_line};
+    use super::{apply_value_edits, replace_users_directive_line};
     use crate::workload::{Directives, ValueEdit};
 
     fn directive(keys: Directives, name: &str, value: &str) -> ValueEdit {
@@ -91,9 +94,9 @@ mod tests {
     #[test]
     fn replaces_the_users_directive_line_only_if_it_is_unique() {
         let edits = [directive(Directives::Options("flags"), "maxmemory", "1mb")];
-        let (at, text) = replace_own_line(&json!({"a": {"b": "port 1\nmaxmemory 2mb\n"}}), &edits).unwrap();
+        let (at, text) = replace_users_directive_line(&json!({"a": {"b": "port 1\nmaxmemory 2mb\n"}}), &edits).unwrap();
         assert_eq!((at.as_str(), text.as_str()), ("/a/b", Some("port 1\nmaxmemory 1mb\n")));
-        assert!(replace_own_line(&json!({"a": "maxmemory 2mb", "b": "maxmemory 3mb"}), &edits).is_none());
+        assert!(replace_users_directive_line(&json!({"a": "maxmemory 2mb", "b": "maxmemory 3mb"}), &edits).is_none());
     }
 
     #[test]

@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::attempt::{Edits, Placed};
-use super::difference::overlaps;
-use super::locks::Locks;
-use super::subject::Subject;
+use super::attempt::{OverlayEdits, WrittenChange};
+use super::difference::paths_overlap_ignoring_indices;
+use super::locks::OverlayFileLocks;
+use super::subject::OverlayToFix;
 use crate::fix::file::EditedFile;
-use crate::fix::plan::Applied;
+use crate::fix::plan::AppliedFileFix;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Piece, read_file};
 use crate::rules::Edit;
 use crate::yaml;
 
 /// Returns the edited files; `None` if a file can no longer be read, or its encoding can't represent the edit.
-pub(super) fn list_files(edits: &Edits) -> Option<Vec<EditedFile>> {
-    edits.drafts.iter().map(|(file, text)| make_file(file, edits.names.get(file)?, text)).collect()
+pub(super) fn list_edited_files(edits: &OverlayEdits) -> Option<Vec<EditedFile>> {
+    edits.drafts.iter().map(|(file, text)| make_edited_file(file, edits.names.get(file)?, text)).collect()
 }
 
-fn make_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
+fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
     let old_bytes = if file.exists() { read_file(file).ok()? } else { Vec::new() };
     let (old_text, encoding) = yaml::decode(old_bytes.clone()).ok()?;
     let new_bytes = yaml::encode(text, encoding)?;
@@ -29,16 +29,21 @@ fn make_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
 
 /// Lists the applied fixes with their files. A fix that several overlays share is listed once, under the workload's
 /// name in the base.
-pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks) -> Vec<Applied> {
-    let mut listed: Vec<Applied> = Vec::new();
+pub(super) fn list_applied_fixes_for_summary(
+    subjects: Vec<OverlayToFix>,
+    edits: &OverlayEdits,
+    locks: &OverlayFileLocks,
+) -> Vec<AppliedFileFix> {
+    let mut listed: Vec<AppliedFileFix> = Vec::new();
     let mut positions = BTreeMap::new();
-    for (index, Subject { fixes, pieces, .. }) in subjects.into_iter().enumerate() {
-        let placed: Vec<&Placed> = edits.placed.iter().filter(|placed| placed.subject == index).collect();
+    for (index, OverlayToFix { fixes, pieces, .. }) in subjects.into_iter().enumerate() {
+        let placed: Vec<&WrittenChange> =
+            edits.written_changes.iter().filter(|placed| placed.subject == index).collect();
         for mut applied in fixes.applied.into_values() {
             let owner = fixes.changed.iter().find(|changed| changed.id == applied.owner);
             let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
             // If this overlay has no change for the fix, it inherits the fix from an overlay that it builds on.
-            let Some(place) = find_place(&placed, &owner, &applied) else { continue };
+            let Some(place) = find_written_change_for_fix(&placed, &owner, &applied) else { continue };
             let base = pieces.find_base(&owner);
             applied.changed_file = Arc::clone(&place.file);
             if let Some(base) = base {
@@ -61,7 +66,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
                 first.effect = first.effect.take().max(applied.effect);
                 continue;
             }
-            let lock = base.and_then(|base| locks.explain(&base.address));
+            let lock = base.and_then(|base| locks.explain_why_file_is_locked(&base.address));
             if applied.note.is_none()
                 && listed.last().is_none_or(|last| last.fixable.finding.workload != finding.workload)
             {
@@ -75,12 +80,16 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
 }
 
 /// Finds the written change that implements the fix `applied` of the workload `owner`.
-fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -> Option<&'a Placed> {
+fn find_written_change_for_fix<'a>(
+    placed: &[&'a WrittenChange],
+    owner: &ObjectRef,
+    applied: &AppliedFileFix,
+) -> Option<&'a WrittenChange> {
     let of_owner = placed.iter().filter(|placed| placed.object == *owner);
     let change = match applied.chosen.edits.first().filter(|_| applied.chosen.fields.is_empty()) {
         Some(Edit::Set { object, at, .. }) => {
             let object = object.as_ref().unwrap_or(owner);
-            placed.iter().rfind(|placed| placed.object == *object && overlaps(&placed.at, at))
+            placed.iter().rfind(|placed| placed.object == *object && paths_overlap_ignoring_indices(&placed.at, at))
         }
         Some(Edit::Directive { value, .. }) => {
             let is_of_start = |key: String| ["args", "command", "env", "volumes"].contains(&key.as_str());

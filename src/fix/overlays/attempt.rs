@@ -13,19 +13,19 @@ use serde_json::json;
 
 use serde_json::Value;
 
-use super::difference::{Difference, overlaps};
-use super::in_place::{Write, find_place};
-use super::locks::Locks;
-use super::new_patch::NewPatch;
-use super::subject::Subject;
-use super::text::{APPEND, read_text, write_value};
-use crate::fix::proof::{Disproof, Rendering};
+use super::difference::{FieldDifference, paths_overlap_ignoring_indices};
+use super::in_place::{FileWrite, find_in_place_write};
+use super::locks::OverlayFileLocks;
+use super::new_patch::NewKustomizePatch;
+use super::subject::OverlayToFix;
+use super::text::{APPEND, read_file_text, set_value_in_yaml_text};
+use crate::fix::proof::{Rendering, VerificationFailure};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Address, Drafts, PatchList, Project, map_in_batches};
 use crate::policy::Policies;
 
 /// A change of a rendered object, and the file that it is written in.
-pub(super) struct Placed {
+pub(super) struct WrittenChange {
     /// The index of the overlay in `OverlayFixAttempt::subjects`.
     pub(super) subject: usize,
     pub(super) object: ObjectRef,
@@ -41,55 +41,58 @@ pub(super) struct Placed {
 
 /// The edits to the files of Kustomize overlays, with the changes that they implement.
 #[derive(Default)]
-pub(super) struct Edits {
+pub(super) struct OverlayEdits {
     /// The texts of the files after the `helmCharts` values were edited. Further edits start from these texts.
     base: Drafts,
     pub(super) drafts: Drafts,
     /// The display name of each edited file, by path.
     pub(super) names: BTreeMap<PathBuf, Arc<str>>,
-    pub(super) placed: Vec<Placed>,
+    pub(super) written_changes: Vec<WrittenChange>,
 }
 
 /// The failure to fix an overlay: an edit can't be written, or the build differs from the plan.
-pub(super) struct Failure {
+pub(super) struct OverlayFailure {
     pub(super) subject: usize,
     pub(super) object: Option<Box<ObjectRef>>,
     pub(super) reason: String,
 }
 
 /// A change that one overlay needs, as an edit of an existing base or patch.
-struct Proposal {
+struct InPlaceEdit {
     subject: usize,
     object: ObjectRef,
-    difference: Difference,
-    write: Write,
+    difference: FieldDifference,
+    write: FileWrite,
 }
 
-pub(super) struct Attempt<'a> {
+pub(super) struct OverlayFixAttempt<'a> {
     pub(super) project: &'a Project,
     pub(super) policies: &'a Policies,
-    pub(super) locks: Locks<'a>,
+    pub(super) locks: OverlayFileLocks<'a>,
     /// The overlays to fix. Each overlay comes after the overlays that it builds on.
-    pub(super) subjects: &'a [Subject],
+    pub(super) subjects: &'a [OverlayToFix],
 }
 
-impl Attempt<'_> {
-    pub(super) fn run(&self) -> Result<Edits, Failure> {
-        let mut edits = self.edit_in_place();
+impl OverlayFixAttempt<'_> {
+    pub(super) fn edit_files_and_verify_builds(&self) -> Result<OverlayEdits, OverlayFailure> {
+        let mut edits = self.apply_verified_in_place_edits();
         for (index, subject) in self.subjects.iter().enumerate() {
-            self.add_patches(&mut edits, index, subject)?;
+            self.add_patches_for_missing_changes(&mut edits, index, subject)?;
         }
-        for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
-            let fail = |object: Option<&ObjectRef>, reason: String| Failure {
+        for (index, (subject, build)) in self.subjects.iter().zip(self.build_all_overlays(&edits.drafts)).enumerate() {
+            let fail = |object: Option<&ObjectRef>, reason: String| OverlayFailure {
                 subject: index,
                 object: object.cloned().map(Box::new),
                 reason: format!("the edit is not made: in {}, {reason}", subject.overlay.name()),
             };
             let build = build.map_err(|reason| fail(None, format!("it would break the build: {reason}")))?;
-            if let Err(disproof) = subject.fixes.proof.check(&build, &subject.fixes.gone) {
-                return Err(fail(Some(name_object(&disproof)), disproof.to_string()));
+            if let Err(disproof) =
+                subject.fixes.proof.verify_only_intended_changes(&build, &subject.fixes.resolved_findings)
+            {
+                return Err(fail(Some(find_object_named_in_error(&disproof)), disproof.to_string()));
             }
-            if let Some(changed) = subject.fixes.changed.iter().find(|changed| !changed.list_missing(&build).is_empty())
+            if let Some(changed) =
+                subject.fixes.changed.iter().find(|changed| !changed.list_changes_missing_from_build(&build).is_empty())
             {
                 return Err(fail(Some(&changed.name), format!("it would not reach {}", changed.name)));
             }
@@ -97,28 +100,30 @@ impl Attempt<'_> {
         Ok(edits)
     }
 
-    fn build_all(&self, drafts: &Drafts) -> Vec<Result<Arc<Rendering>, String>> {
-        map_in_batches(self.subjects, 1, |subject| subject.build(self.project, self.policies, drafts))
+    fn build_all_overlays(&self, drafts: &Drafts) -> Vec<Result<Arc<Rendering>, String>> {
+        map_in_batches(self.subjects, 1, |subject| subject.build_with_edited_files(self.project, self.policies, drafts))
     }
 
-    fn edit_in_place(&self) -> Edits {
-        let mut in_place_edits = self.propose();
+    fn apply_verified_in_place_edits(&self) -> OverlayEdits {
+        let mut in_place_edits = self.list_non_conflicting_in_place_edits();
         loop {
-            let mut edits = Edits { base: self.project.overlays.drafts.clone(), ..Edits::default() };
-            in_place_edits.retain(|edit| edits.write(&edit.write));
+            let mut edits = OverlayEdits { base: self.project.overlays.drafts.clone(), ..OverlayEdits::default() };
+            in_place_edits.retain(|edit| edits.try_write_value(&edit.write));
             let count = in_place_edits.len();
-            for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
+            for (index, (subject, build)) in
+                self.subjects.iter().zip(self.build_all_overlays(&edits.drafts)).enumerate()
+            {
                 let before = in_place_edits.len();
-                withdraw(&mut in_place_edits, index, subject, build.ok().as_deref());
+                drop_edits_contradicted_by_build(&mut in_place_edits, index, subject, build.ok().as_deref());
                 // Start again, because the remaining builds were made with edits that have just been dropped.
                 if in_place_edits.len() < before {
                     break;
                 }
             }
             if in_place_edits.len() == count {
-                for Proposal { subject, object, difference, write } in in_place_edits {
-                    let (at, file) = (difference.pointer(), write.address.name);
-                    edits.placed.push(Placed {
+                for InPlaceEdit { subject, object, difference, write } in in_place_edits {
+                    let (at, file) = (difference.to_json_pointer(), write.address.name);
+                    edits.written_changes.push(WrittenChange {
                         subject,
                         object,
                         at,
@@ -135,13 +140,15 @@ impl Attempt<'_> {
 
     /// Lists the changes that can be made in existing files, except those for which overlays need different values in
     /// the same place.
-    fn propose(&self) -> Vec<Proposal> {
+    fn list_non_conflicting_in_place_edits(&self) -> Vec<InPlaceEdit> {
         let mut in_place_edits = Vec::new();
         for (index, subject) in self.subjects.iter().enumerate() {
             for changed in &subject.fixes.changed {
-                for difference in changed.differences.iter().cloned().flat_map(Difference::split) {
-                    if let Some(write) = find_place(&subject.pieces, &self.locks, &changed.old, &difference) {
-                        in_place_edits.push(Proposal {
+                for difference in
+                    changed.differences.iter().cloned().flat_map(FieldDifference::split_new_resources_into_leaves)
+                {
+                    if let Some(write) = find_in_place_write(&subject.pieces, &self.locks, &changed.old, &difference) {
+                        in_place_edits.push(InPlaceEdit {
                             subject: index,
                             object: changed.name.clone(),
                             difference,
@@ -151,44 +158,52 @@ impl Attempt<'_> {
                 }
             }
         }
-        let writes: Vec<Write> = in_place_edits.iter().map(|edit| edit.write.clone()).collect();
-        in_place_edits.retain(|Proposal { write, .. }| {
-            writes.iter().all(|other| !is_same_place(&other.address, &write.address) || other.value == write.value)
+        let writes: Vec<FileWrite> = in_place_edits.iter().map(|edit| edit.write.clone()).collect();
+        in_place_edits.retain(|InPlaceEdit { write, .. }| {
+            writes.iter().all(|other| !is_same_address(&other.address, &write.address) || other.value == write.value)
         });
         in_place_edits
     }
 
-    fn add_patches(&self, edits: &mut Edits, index: usize, subject: &Subject) -> Result<(), Failure> {
+    fn add_patches_for_missing_changes(
+        &self,
+        edits: &mut OverlayEdits,
+        index: usize,
+        subject: &OverlayToFix,
+    ) -> Result<(), OverlayFailure> {
         if subject.fixes.changed.is_empty() {
             return Ok(());
         }
         // A failed build is ignored here, because the final verification of all overlays reports it.
-        let Ok(build) = subject.build(self.project, self.policies, &edits.drafts) else { return Ok(()) };
+        let Ok(build) = subject.build_with_edited_files(self.project, self.policies, &edits.drafts) else {
+            return Ok(());
+        };
         for changed in &subject.fixes.changed {
-            let missing = changed.list_missing(&build);
+            let missing = changed.list_changes_missing_from_build(&build);
             if missing.is_empty() {
                 continue;
             }
-            let fail = |reason: String| Failure { subject: index, object: Some(changed.name.clone().into()), reason };
-            if subject.belongs_in_values(changed, &missing) {
+            let fail =
+                |reason: String| OverlayFailure { subject: index, object: Some(changed.name.clone().into()), reason };
+            if subject.should_fix_in_helm_values(changed, &missing) {
                 return Err(fail("a chart makes it, and a patch would override that chart's values".to_owned()));
             }
-            if subject.would_expand(&missing) {
+            if subject.would_patch_contain_substituted_variable(&missing) {
                 return Err(fail("a patch would repeat a text with `${…}`, which Flux may then fill in".to_owned()));
             }
             let list = subject.overlay.find_patch_list();
             let list =
                 list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
-            if let Some(reason) = self.locks.explain(&list.address) {
+            if let Some(reason) = self.locks.explain_why_file_is_locked(&list.address) {
                 return Err(fail(reason));
             }
-            let patch = NewPatch::new(&subject.name_target(&changed.name, &list.affixes), &missing);
-            let file = edits.add_patch(&list, &patch);
+            let patch = NewKustomizePatch::new(&subject.to_patch_target_name(&changed.name, &list.affixes), &missing);
+            let file = edits.add_patch_to_kustomization(&list, &patch);
             let file = file.ok_or_else(|| fail(format!("the `patches` of {} can't be edited", list.address.name)))?;
             for difference in missing {
-                let (object, at, file) = (changed.name.clone(), difference.pointer(), Arc::clone(&file));
-                let (is_new, repeats_source) = (!list.is_inline, difference.repeats_source());
-                edits.placed.push(Placed {
+                let (object, at, file) = (changed.name.clone(), difference.to_json_pointer(), Arc::clone(&file));
+                let (is_new, repeats_source) = (!list.is_inline, difference.needs_patch_repeating_whole_value());
+                edits.written_changes.push(WrittenChange {
                     subject: index,
                     object,
                     at,
@@ -203,12 +218,14 @@ impl Attempt<'_> {
     }
 }
 
-impl Edits {
+impl OverlayEdits {
     /// Writes a value into the draft of its file. Returns false if the file can't be read or edited there.
-    fn write(&mut self, write: &Write) -> bool {
+    fn try_write_value(&mut self, write: &FileWrite) -> bool {
         let Address { file, name, nested_paths: hops } = &write.address;
-        let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_text(file));
-        let Some(edited) = text.and_then(|text| write_value(&text, hops, &write.value)) else { return false };
+        let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_file_text(file));
+        let Some(edited) = text.and_then(|text| set_value_in_yaml_text(&text, hops, &write.value)) else {
+            return false;
+        };
         self.drafts.insert(file.clone(), edited);
         self.names.entry(file.clone()).or_insert_with(|| Arc::clone(name));
         true
@@ -216,21 +233,21 @@ impl Edits {
 
     /// Adds a patch to a list of `patches`, inline or as a new file. Returns the name of the file that contains the
     /// patch.
-    fn add_patch(&mut self, list: &PatchList, patch: &NewPatch) -> Option<Arc<str>> {
-        let (address, text) = (list.address.below(&["patches", APPEND]), patch.print());
+    fn add_patch_to_kustomization(&mut self, list: &PatchList, patch: &NewKustomizePatch) -> Option<Arc<str>> {
+        let (address, text) = (list.address.below(&["patches", APPEND]), patch.to_yaml());
         if list.is_inline {
             let value = json!({"target": patch.target, "patch": text});
-            return self.write(&Write { address, value }).then(|| Arc::clone(&list.address.name));
+            return self.try_write_value(&FileWrite { address, value }).then(|| Arc::clone(&list.address.name));
         }
-        let numbered = (2..100).map(|number| format!("{}-{number}.yaml", patch.stem));
-        let file_name = std::iter::once(format!("{}.yaml", patch.stem)).chain(numbered).find(|file_name| {
+        let numbered = (2..100).map(|number| format!("{}-{number}.yaml", patch.file_stem));
+        let file_name = std::iter::once(format!("{}.yaml", patch.file_stem)).chain(numbered).find(|file_name| {
             let file = address.file.with_file_name(file_name);
             fs::symlink_metadata(&file).is_err() && !self.drafts.contains_key(&file)
         })?;
         let file = address.file.with_file_name(&file_name);
         let name: Arc<str> = Path::new(&*address.name).with_file_name(&file_name).display().to_string().into();
-        let uses_crlf = read_text(&address.file)?.contains("\r\n");
-        if !self.write(&Write { address, value: json!({"path": file_name, "target": patch.target}) }) {
+        let uses_crlf = read_file_text(&address.file)?.contains("\r\n");
+        if !self.try_write_value(&FileWrite { address, value: json!({"path": file_name, "target": patch.target}) }) {
             return None;
         }
         self.drafts.insert(file.clone(), if uses_crlf { text.replace('\n', "\r\n") } else { text });
@@ -241,46 +258,54 @@ impl Edits {
 
 /// Removes the in-place edits that seem to break one overlay's build, or have no effect on it. `build` is `None` if the
 /// build failed.
-fn withdraw(in_place_edits: &mut Vec<Proposal>, subject_index: usize, subject: &Subject, build: Option<&Rendering>) {
-    let is_read = |edit: &Proposal| subject.reads(&edit.write.address.file);
+fn drop_edits_contradicted_by_build(
+    in_place_edits: &mut Vec<InPlaceEdit>,
+    subject_index: usize,
+    subject: &OverlayToFix,
+    build: Option<&Rendering>,
+) {
+    let is_read = |edit: &InPlaceEdit| subject.reads_file(&edit.write.address.file);
     let Some(build) = build else { return in_place_edits.retain(|edit| !is_read(edit)) };
-    let (object, at) = match subject.fixes.proof.check(build, &[]) {
-        Err(Disproof::Place(object, at)) => (*object, at),
-        Err(Disproof::Object(object)) => (object, Pointer::root()),
+    let (object, at) = match subject.fixes.proof.verify_only_intended_changes(build, &[]) {
+        Err(VerificationFailure::Place(object, at)) => (*object, at),
+        Err(VerificationFailure::Object(object)) => (object, Pointer::root()),
         // Errors about findings are ignored, because findings may still change when the patches are added.
         _ => {
-            return in_place_edits.retain(|Proposal { subject, object, difference, .. }| {
-                let built = build.object(object).and_then(|object| difference.pointer().find(object));
+            return in_place_edits.retain(|InPlaceEdit { subject, object, difference, .. }| {
+                let built = build.find_object(object).and_then(|object| difference.to_json_pointer().find(object));
                 *subject != subject_index || built.is_some_and(|built| *built != difference.old)
             });
         }
     };
-    let sources = subject.fixes.proof.before.object(&object).map(|old| subject.pieces.list_sources(old));
-    let is_near = |edit: &Proposal| is_read(edit) && overlaps(&edit.difference.pointer(), &at);
-    let is_source = |edit: &Proposal| {
-        is_near(edit) && sources.iter().flatten().any(|piece| is_inside(&edit.write.address, &piece.address))
+    let sources = subject.fixes.proof.before.find_object(&object).map(|old| subject.pieces.list_sources(old));
+    let is_near =
+        |edit: &InPlaceEdit| is_read(edit) && paths_overlap_ignoring_indices(&edit.difference.to_json_pointer(), &at);
+    let is_source = |edit: &InPlaceEdit| {
+        is_near(edit) && sources.iter().flatten().any(|piece| is_address_inside(&edit.write.address, &piece.address))
     };
-    let suspicions: [&dyn Fn(&Proposal) -> bool; 3] = [&is_source, &is_near, &is_read];
+    let suspicions: [&dyn Fn(&InPlaceEdit) -> bool; 3] = [&is_source, &is_near, &is_read];
     if let Some(is_suspect) = suspicions.into_iter().find(|is_suspect| in_place_edits.iter().any(is_suspect)) {
         in_place_edits.retain(|edit| !is_suspect(edit));
     }
 }
 
 /// Returns true if both addresses are the same place. Display names are ignored, because a file may have several.
-fn is_same_place(address: &Address, other: &Address) -> bool {
+fn is_same_address(address: &Address, other: &Address) -> bool {
     address.file == other.file && address.hops == other.hops
 }
 
-fn is_inside(inner: &Address, outer: &Address) -> bool {
+fn is_address_inside(inner: &Address, outer: &Address) -> bool {
     let mut hops = inner.hops.iter().zip(&outer.hops);
     inner.file == outer.file
         && hops.all(|(inner, outer)| inner.document == outer.document && inner.keys.starts_with(&outer.keys))
 }
 
-fn name_object(disproof: &Disproof) -> &ObjectRef {
+fn find_object_named_in_error(disproof: &VerificationFailure) -> &ObjectRef {
     match disproof {
-        Disproof::Object(name) | Disproof::Maxmemory(name) | Disproof::Refused(name) => name,
-        Disproof::Place(name, _) => name,
-        Disproof::NewFinding(finding) | Disproof::FindingStays(finding) => &finding.workload,
+        VerificationFailure::Object(name)
+        | VerificationFailure::Maxmemory(name)
+        | VerificationFailure::Refused(name) => name,
+        VerificationFailure::Place(name, _) => name,
+        VerificationFailure::NewFinding(finding) | VerificationFailure::FindingStays(finding) => &finding.workload,
     }
 }

@@ -17,13 +17,13 @@ use crate::policy::Policies;
 pub(super) type ServerId = (PathBuf, Vec<Hop>, String);
 
 /// A Redis container in the rendered output of a Kustomize overlay.
-pub(super) struct Server {
+pub(super) struct OverlayServer {
     pub(super) id: ServerId,
     pub(super) document: DocumentId,
     pub(super) resources: Pointer,
 }
 
-pub(super) fn list_servers(set: &ManifestSet, pieces: &Pieces, policies: &Policies) -> Vec<Server> {
+pub(super) fn list_redis_containers(set: &ManifestSet, pieces: &Pieces, policies: &Policies) -> Vec<OverlayServer> {
     let mut servers = Vec::new();
     for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
         let Some((document, base)) = set.find_id(workload, workload.name()).zip(pieces.find_base(workload.name()))
@@ -32,20 +32,24 @@ pub(super) fn list_servers(set: &ManifestSet, pieces: &Pieces, policies: &Polici
         };
         for container in workload.workload.redis_containers() {
             let id = (base.address.file.clone(), base.address.hops.clone(), container.name.clone());
-            servers.push(Server { id, document, resources: container.at.key("resources") });
+            servers.push(OverlayServer { id, document, resources: container.at.key("resources") });
         }
     }
     servers
 }
 
-impl Server {
-    pub(super) fn has_limit(&self, object: &Value) -> bool {
+impl OverlayServer {
+    pub(super) fn has_memory_limit(&self, object: &Value) -> bool {
         self.resources.join("limits/memory").find(object).is_some()
     }
 
     /// Returns the server's workload with its memory request set to its limit; `None` if it already has a request, or
     /// if the server is not in `newly_limited`.
-    pub(super) fn write_request(&self, set: &ManifestSet, newly_limited: &BTreeSet<ServerId>) -> Option<Arc<Value>> {
+    pub(super) fn copy_limit_to_missing_request(
+        &self,
+        set: &ManifestSet,
+        newly_limited: &BTreeSet<ServerId>,
+    ) -> Option<Arc<Value>> {
         if !newly_limited.contains(&self.id) {
             return None;
         }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::text::read_text;
-use crate::fix::cause::Cause;
-use crate::fix::sealed::find_owner;
+use super::text::read_file_text;
+use crate::fix::cause::FileRefusal;
+use crate::fix::sealed::find_reason_not_to_edit_file;
 use crate::manifests::{Address, Overlays};
 
-pub(super) struct Locks<'a> {
+pub(super) struct OverlayFileLocks<'a> {
     /// The canonical paths of the files that the user named.
     pub(super) editable: &'a BTreeSet<PathBuf>,
     /// The project's overlays. A file is locked if an unbuildable or unnamed overlay reads it, since no build would
@@ -16,9 +16,9 @@ pub(super) struct Locks<'a> {
     pub(super) overlays: &'a Overlays,
 }
 
-impl Locks<'_> {
+impl OverlayFileLocks<'_> {
     /// Returns the reason why the file at `address` must not be edited; `None` if it may be edited.
-    pub(super) fn explain(&self, address: &Address) -> Option<String> {
+    pub(super) fn explain_why_file_is_locked(&self, address: &Address) -> Option<String> {
         let Address { file, name, .. } = address;
         if !self.editable.contains(file) {
             return Some(format!("{name} is not edited: it is excluded, or outside the named paths"));
@@ -29,8 +29,8 @@ impl Locks<'_> {
             return Some(format!("{name} is not edited: {} reads it, and can't be built", overlay.name()));
         }
         let cause = match self.overlays.find_unnamed_reader(file) {
-            Some(overlay) => Cause::UnnamedOverlay(overlay.name().to_owned()),
-            None => find_owner(name, file, &read_text(file)?)?,
+            Some(overlay) => FileRefusal::UnnamedOverlay(overlay.name().to_owned()),
+            None => find_reason_not_to_edit_file(name, file, &read_file_text(file)?)?,
         };
         Some(format!("{name} is not edited: {cause}"))
     }

@@ -6,120 +6,131 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value;
 
-use super::difference::{Difference, compare, overlaps};
-use super::first_request::{Server, ServerId, list_servers};
+use super::difference::{FieldDifference, list_field_differences, paths_overlap_ignoring_indices};
+use super::first_request::{OverlayServer, ServerId, list_redis_containers};
 use crate::fix::finding_id::FindingId;
-use crate::fix::plan::{Applied, Key, PlannedFixes};
-use crate::fix::proof::{Proof, Rendering};
-use crate::fix::selection::Selection;
+use crate::fix::plan::{AppliedFileFix, PlannedFindingKey, PlannedFixes};
+use crate::fix::proof::{Rendering, RenderingVerifier};
+use crate::fix::selection::FixSelection;
 use crate::kubernetes::{ObjectRef, strip_kustomize_hash_suffix};
 use crate::manifests::{DocumentId, Drafts, Form, ManifestSet, Overlay, Pieces, Project, is_deployer};
 use crate::policy::Policies;
 
 /// The output of a Kustomize build, or the error message if the build failed.
-type Build = Result<Arc<Rendering>, String>;
+type BuildResult = Result<Arc<Rendering>, String>;
 
-pub(super) struct Subject {
+pub(super) struct OverlayToFix {
     /// The overlay's index in `Project::renderings`.
     pub(super) index: usize,
     pub(super) overlay: Arc<Overlay>,
     pub(super) pieces: Pieces,
-    pub(super) servers: Vec<Server>,
+    pub(super) servers: Vec<OverlayServer>,
     /// The objects that the overlay's `helmCharts` generate.
-    from_charts: Vec<ObjectRef>,
-    pub(super) fixes: Fixes,
+    chart_objects: Vec<ObjectRef>,
+    pub(super) fixes: OverlayFixes,
     /// The workloads that are not fixed, each with the reason. The reason is empty for a workload that Flux or Argo CD
     /// may patch.
-    pub(super) given_up: BTreeMap<DocumentId, String>,
+    pub(super) abandoned_workloads: BTreeMap<DocumentId, String>,
     /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
-    builds: Mutex<BTreeMap<Drafts, Build>>,
+    builds: Mutex<BTreeMap<Drafts, BuildResult>>,
 }
 
 /// The fixes that are planned for one overlay's build.
-pub(super) struct Fixes {
-    pub(super) applied: BTreeMap<Key, Applied>,
-    pub(super) changed: Vec<Changed>,
-    pub(super) proof: Proof,
+pub(super) struct OverlayFixes {
+    pub(super) applied: BTreeMap<PlannedFindingKey, AppliedFileFix>,
+    pub(super) changed: Vec<ObjectWithPlannedChanges>,
+    pub(super) proof: RenderingVerifier,
     /// The findings that must no longer appear after the files are edited.
-    pub(super) gone: Vec<FindingId>,
-    pub(super) unsafe_left: usize,
+    pub(super) resolved_findings: Vec<FindingId>,
+    pub(super) skipped_unsafe_count: usize,
     /// The bytes that the fixes add to the memory requests.
     pub(super) added_memory: u64,
 }
 
 /// An object before and after its fixes.
-pub(super) struct Changed {
+pub(super) struct ObjectWithPlannedChanges {
     pub(super) id: DocumentId,
     pub(super) name: ObjectRef,
     pub(super) old: Arc<Value>,
     new: Arc<Value>,
-    pub(super) differences: Vec<Difference>,
+    pub(super) differences: Vec<FieldDifference>,
 }
 
-impl Fixes {
+impl OverlayFixes {
     /// Applies the fixes to `set` to record their changes, and then restores `set`. `newly_limited` has the servers
     /// that get their first memory limit in any overlay.
-    fn plan(
+    fn plan_in_memory(
         set: &mut ManifestSet,
-        (policies, selection): (&Policies, &Selection),
-        servers: &[Server],
+        (policies, selection): (&Policies, &FixSelection),
+        servers: &[OverlayServer],
         newly_limited: &BTreeSet<ServerId>,
     ) -> Self {
-        let before = Rendering::of(set, policies);
+        let before = Rendering::from_manifests(set, policies);
         let mut plan = PlannedFixes::default();
-        plan.run(set, policies, selection);
+        plan.apply_harmless_fixes(set, policies, selection);
         for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
-            let old = server.write_request(set, newly_limited).and_then(|object| set.replace(server.document, object));
+            let old = server
+                .copy_limit_to_missing_request(set, newly_limited)
+                .and_then(|object| set.replace(server.document, object));
             if let Some(old) = old {
                 plan.originals.entry(server.document).or_insert(old);
             }
         }
-        plan.add_effects(set, policies, selection);
-        let intended = if plan.originals.is_empty() { before.clone() } else { Rendering::of(set, policies) };
+        plan.record_rollout_effects(set, policies, selection);
+        let intended =
+            if plan.originals.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };
         let mut changed = Vec::new();
         for (id, old) in plan.originals {
             let Some(name) = set.document(id).map(|document| document.name.clone()) else { continue };
             let Some(new) = set.replace(id, Arc::clone(&old)) else { continue };
-            changed.push(Changed { id, name, differences: compare(&old, &new), old, new });
+            changed.push(ObjectWithPlannedChanges {
+                id,
+                name,
+                differences: list_field_differences(&old, &new),
+                old,
+                new,
+            });
         }
         let findings = plan.applied.values().map(|applied| &applied.fixable.finding);
-        let gone = findings.map(FindingId::of).filter(|finding| !intended.has(finding)).collect();
-        let proof = Proof::new(before, intended, plan.applied.values());
+        let gone = findings.map(FindingId::from_finding).filter(|finding| !intended.has_finding(finding)).collect();
+        let proof = RenderingVerifier::new(before, intended, plan.applied.values());
         Self {
             applied: plan.applied,
             changed,
             proof,
-            gone,
-            unsafe_left: plan.unsafe_left,
+            resolved_findings: gone,
+            skipped_unsafe_count: plan.skipped_unsafe_count,
             added_memory: plan.added_memory,
         }
     }
 }
 
-impl Changed {
+impl ObjectWithPlannedChanges {
     /// Lists the planned changes that `build` still lacks. Differences in other fields, such as a random checksum, are
     /// ignored.
-    pub(super) fn list_missing(&self, build: &Rendering) -> Vec<Difference> {
-        let mut missing = compare(build.object(&self.name).unwrap_or(&self.old), &self.new);
+    pub(super) fn list_changes_missing_from_build(&self, build: &Rendering) -> Vec<FieldDifference> {
+        let mut missing = list_field_differences(build.find_object(&self.name).unwrap_or(&self.old), &self.new);
         missing.retain(|difference| {
-            self.differences.iter().any(|planned| overlaps(&planned.pointer(), &difference.pointer()))
+            self.differences.iter().any(|planned| {
+                paths_overlap_ignoring_indices(&planned.to_json_pointer(), &difference.to_json_pointer())
+            })
         });
         missing
     }
 }
 
-impl Subject {
+impl OverlayToFix {
     /// Plans the fixes of one overlay. The objects in `selection.skipped` are never fixed.
     pub(super) fn new(
         rendering_index: usize,
         overlay: Arc<Overlay>,
         set: &mut ManifestSet,
-        (policies, selection): (&Policies, &Selection),
+        (policies, selection): (&Policies, &FixSelection),
     ) -> Self {
         let (pieces, names) = (overlay.read_pieces(), set.list_objects().map(|(name, _)| name.clone()).collect());
-        let servers = list_servers(set, &pieces, policies);
-        let fixes = Fixes::plan(set, (policies, selection), &servers, &BTreeSet::new());
+        let servers = list_redis_containers(set, &pieces, policies);
+        let fixes = OverlayFixes::plan_in_memory(set, (policies, selection), &servers, &BTreeSet::new());
         let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
         let chart_documents = set.documents().iter().filter(|document| document.find_chart_number().is_some());
         let from_charts = chart_documents.map(|document| document.name.clone()).collect();
@@ -128,42 +139,44 @@ impl Subject {
             overlay,
             pieces,
             servers,
-            from_charts,
+            chart_objects: from_charts,
             fixes,
-            given_up,
+            abandoned_workloads: given_up,
             names,
             builds: Mutex::default(),
         }
     }
 
     /// Plans the overlay's fixes again, without the abandoned workloads. Returns the previous plan.
-    pub(super) fn plan_again(
+    pub(super) fn replan_fixes_and_return_previous(
         &mut self,
         set: &mut ManifestSet,
-        (policies, selection): (&Policies, &Selection),
+        (policies, selection): (&Policies, &FixSelection),
         newly_limited: &BTreeSet<ServerId>,
-    ) -> Fixes {
-        let selection = Selection { skipped: self.given_up.keys().copied().collect(), ..selection.clone() };
-        let fixes = Fixes::plan(set, (policies, &selection), &self.servers, newly_limited);
+    ) -> OverlayFixes {
+        let selection =
+            FixSelection { skipped: self.abandoned_workloads.keys().copied().collect(), ..selection.clone() };
+        let fixes = OverlayFixes::plan_in_memory(set, (policies, &selection), &self.servers, newly_limited);
         std::mem::replace(&mut self.fixes, fixes)
     }
 
     /// Lists the servers that get their first memory limit from the planned fixes.
-    pub(super) fn list_limited(&self) -> impl Iterator<Item = &ServerId> {
+    pub(super) fn list_servers_getting_first_memory_limit(&self) -> impl Iterator<Item = &ServerId> {
         let limited = self.servers.iter().filter(|server| {
             let changed = self.fixes.changed.iter().find(|changed| changed.id == server.document);
-            changed.is_some_and(|changed| !server.has_limit(&changed.old) && server.has_limit(&changed.new))
+            changed
+                .is_some_and(|changed| !server.has_memory_limit(&changed.old) && server.has_memory_limit(&changed.new))
         });
         limited.map(|server| &server.id)
     }
 
-    pub(super) fn reads(&self, file: &Path) -> bool {
+    pub(super) fn reads_file(&self, file: &Path) -> bool {
         self.overlay.list_inputs().any(|input| input == file)
     }
 
     /// Abandons the fixes of the workload `failed_object`, or else of the workloads whose fixes change that object, or
     /// else of all workloads. Returns false if there was nothing more to abandon.
-    pub(super) fn give_up(&mut self, failed_object: Option<&ObjectRef>, reason: &str) -> bool {
+    pub(super) fn abandon_workload_fixes(&mut self, failed_object: Option<&ObjectRef>, reason: &str) -> bool {
         let mut owners: BTreeSet<DocumentId> = self.fixes.applied.values().map(|applied| applied.owner).collect();
         let named = self.fixes.changed.iter().find(|changed| Some(&changed.name) == failed_object);
         if let Some(named) = named.filter(|named| owners.contains(&named.id)) {
@@ -175,32 +188,37 @@ impl Subject {
                 owners = readers;
             }
         }
-        owners.retain(|owner| !self.given_up.contains_key(owner));
-        self.given_up.extend(owners.iter().map(|owner| (*owner, reason.to_owned())));
+        owners.retain(|owner| !self.abandoned_workloads.contains_key(owner));
+        self.abandoned_workloads.extend(owners.iter().map(|owner| (*owner, reason.to_owned())));
         !owners.is_empty()
     }
 
-    pub(super) fn is_from_chart(&self, changed: &Changed) -> bool {
-        self.from_charts.contains(&changed.name)
+    pub(super) fn is_object_from_helm_chart(&self, changed: &ObjectWithPlannedChanges) -> bool {
+        self.chart_objects.contains(&changed.name)
     }
 
     /// Returns true if an object from `helmCharts` should be fixed in the chart's values and not by a new patch: either
     /// the user has no patch for it yet, or the patch would have to repeat the chart's output.
-    pub(super) fn belongs_in_values(&self, changed: &Changed, differences: &[Difference]) -> bool {
+    pub(super) fn should_fix_in_helm_values(
+        &self,
+        changed: &ObjectWithPlannedChanges,
+        differences: &[FieldDifference],
+    ) -> bool {
         let mut sources = self.pieces.list_sources(&changed.old).into_iter();
         let is_patched = sources.any(|piece| matches!(piece.form, Form::MergePatch | Form::Operation));
-        self.is_from_chart(changed) && (!is_patched || differences.iter().any(Difference::repeats_source))
+        self.is_object_from_helm_chart(changed)
+            && (!is_patched || differences.iter().any(FieldDifference::needs_patch_repeating_whole_value))
     }
 
     /// Returns true if a patch would contain a `${X}` that the deployer substitutes. The source may have escaped the
     /// variable, which no build reveals.
-    pub(super) fn would_expand(&self, differences: &[Difference]) -> bool {
-        let mut repeated = differences.iter().filter(|difference| difference.repeats_source());
+    pub(super) fn would_patch_contain_substituted_variable(&self, differences: &[FieldDifference]) -> bool {
+        let mut repeated = differences.iter().filter(|difference| difference.needs_patch_repeating_whole_value());
         self.overlay.has_variables() && repeated.any(|difference| difference.new.to_string().contains("${"))
     }
 
     /// Returns the name that a patch in the outermost kustomization must target to match the `rendered` object.
-    pub(super) fn name_target(&self, rendered: &ObjectRef, [prefix, suffix]: &[String; 2]) -> ObjectRef {
+    pub(super) fn to_patch_target_name(&self, rendered: &ObjectRef, [prefix, suffix]: &[String; 2]) -> ObjectRef {
         let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base(rendered).is_none();
         let name = strip_kustomize_hash_suffix(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
         let name = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)).unwrap_or(name);
@@ -210,25 +228,30 @@ impl Subject {
     }
 
     /// Builds the overlay with the edited files in `drafts` that it reads. Each build is cached.
-    pub(super) fn build(&self, project: &Project, policies: &Policies, drafts: &Drafts) -> Build {
+    pub(super) fn build_with_edited_files(
+        &self,
+        project: &Project,
+        policies: &Policies,
+        drafts: &Drafts,
+    ) -> BuildResult {
         let is_beside = |file: &Path| self.overlay.list_inputs().any(|input| input.parent() == file.parent());
         let mut relevant_drafts = drafts.clone();
-        relevant_drafts.retain(|file, _| if file.exists() { self.reads(file) } else { is_beside(file) });
+        relevant_drafts.retain(|file, _| if file.exists() { self.reads_file(file) } else { is_beside(file) });
         if relevant_drafts.is_empty() && !self.overlay.uses_charts() {
             return Ok(Arc::new(self.fixes.proof.before.clone()));
         }
         let mut builds = self.builds.lock().unwrap_or_else(PoisonError::into_inner);
         let build = builds.entry(relevant_drafts).or_insert_with_key(|relevant_drafts| {
             let text = project.build_again(&self.overlay, relevant_drafts.clone())?;
-            Ok(Arc::new(Rendering::of(&self.read_build(project, text), policies)))
+            Ok(Arc::new(Rendering::from_manifests(&self.parse_build_output(project, text), policies)))
         });
         build.clone()
     }
 
     /// Parses a build's output. Generated ConfigMaps get their former hashed names back, and Flux Kustomizations and
     /// Argo CD Applications their former content.
-    fn read_build(&self, project: &Project, mut text: String) -> ManifestSet {
-        let mut set = project.overlays.read_build(&self.overlay, &text);
+    fn parse_build_output(&self, project: &Project, mut text: String) -> ManifestSet {
+        let mut set = project.overlays.parse_build_output(&self.overlay, &text);
         let names: Vec<ObjectRef> = set.list_objects().map(|(name, _)| name.clone()).collect();
         let mut is_renamed = false;
         for new in names.iter().filter(|name| name.kind == "ConfigMap" && !self.names.contains(name)) {
@@ -242,12 +265,12 @@ impl Subject {
             }
         }
         if is_renamed {
-            set = project.overlays.read_build(&self.overlay, &text);
+            set = project.overlays.parse_build_output(&self.overlay, &text);
         }
         // An edit of a Kustomization or Application is verified by building the folder that it deploys.
         for id in set.ids_of_kind("Kustomization").chain(set.ids_of_kind("Application")).collect::<Vec<_>>() {
             let name = set.document(id).map(|document| &document.name).filter(|name| is_deployer(name));
-            if let Some(old) = name.and_then(|name| self.fixes.proof.before.object(name)) {
+            if let Some(old) = name.and_then(|name| self.fixes.proof.before.find_object(name)) {
                 set.replace(id, Arc::new(old.clone()));
             }
         }

@@ -11,13 +11,13 @@ use crate::yaml::{self, Change, read_part, split_parts};
 /// The path key that appends an item to a list, as in a JSON patch.
 pub(super) const APPEND: &str = "-";
 
-pub(super) fn read_text(file: &Path) -> Option<String> {
+pub(super) fn read_file_text(file: &Path) -> Option<String> {
     yaml::decode(read_file(file).ok()?).ok().map(|(text, _)| text)
 }
 
 /// Returns `text` with `value` written at the path `hops`; `None` if the layout or a YAML anchor prevents the edit.
 /// Each hop after the first leads into YAML that is embedded in a string.
-pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<String> {
+pub(super) fn set_value_in_yaml_text(text: &str, hops: &[Hop], value: &Value) -> Option<String> {
     let Some((hop, inner)) = hops.split_first() else { return value.as_str().map(str::to_owned) };
     let unnamed = Arc::from("");
     let mut index = hop.document;
@@ -29,21 +29,23 @@ pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<Str
         };
         let written = text.get(part.start..part.end)?;
         let mut expected: Vec<Value> = items.iter().map(|item| item.value.clone()).collect();
-        let slot = hop.keys.iter().try_fold(expected.get_mut(index)?, |value, key| enter(value, key))?;
+        let slot = hop.keys.iter().try_fold(expected.get_mut(index)?, |value, key| get_or_insert_child(value, key))?;
         let mut candidates = Vec::new();
         *slot = match slot.as_str().filter(|_| !inner.is_empty()) {
             Some(old) => {
-                let new = write_value(old, inner, value)?;
-                candidates = replace_block(written, old, &new);
+                let new = set_value_in_yaml_text(old, inner, value)?;
+                candidates = list_documents_with_block_replaced(written, old, &new);
                 new.into()
             }
             None => value.clone(),
         };
         let change = [Change { keys: item.path.keys(), old: &item.value, new: expected.get(index)? }];
         let edited = yaml::edit_document(written, &change).ok();
-        candidates.extend(edited.as_ref().and_then(|edited| unquote_patch(edited, value["patch"].as_str()?)));
+        candidates.extend(
+            edited.as_ref().and_then(|edited| rewrite_quoted_patch_as_block_scalar(edited, value["patch"].as_str()?)),
+        );
         candidates.extend(edited);
-        let edited = candidates.into_iter().find(|edited| read_values(edited) == expected)?;
+        let edited = candidates.into_iter().find(|edited| parse_yaml_documents(edited) == expected)?;
         return Some([text.get(..part.start)?, &edited, text.get(part.end..)?].concat());
     }
     None
@@ -51,7 +53,7 @@ pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<Str
 
 /// Rewrites a new, quoted inline patch as a YAML block scalar. The YAML editor quotes a patch that precedes a blank
 /// line or a comment.
-fn unquote_patch(document: &str, patch: &str) -> Option<String> {
+fn rewrite_quoted_patch_as_block_scalar(document: &str, patch: &str) -> Option<String> {
     let (before, after) = document.split_once(&format!("patch: {}", Value::from(patch)))?;
     let newline = if document.contains("\r\n") { "\r\n" } else { "\n" };
     let indent = " ".repeat(before.rsplit('\n').next()?.len() + 2);
@@ -61,7 +63,7 @@ fn unquote_patch(document: &str, patch: &str) -> Option<String> {
 }
 
 /// Returns the child of `value` at `key`. A missing key of a map is inserted as null, and `APPEND` adds a list item.
-fn enter<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Value> {
+fn get_or_insert_child<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Value> {
     if value.is_null() {
         *value = if key == APPEND { json!([]) } else { json!({}) };
     }
@@ -78,14 +80,14 @@ fn enter<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Value> {
     }
 }
 
-fn read_values(text: &str) -> Vec<Value> {
+fn parse_yaml_documents(text: &str) -> Vec<Value> {
     let (unnamed, parts) = (Arc::from(""), split_parts(text.as_bytes()).into_iter());
     parts.flat_map(|part| read_part(&unnamed, text.as_bytes(), part).items).map(|item| item.value).collect()
 }
 
 /// Returns one candidate document for each block of lines that equals `old_block`, with that block replaced by
 /// `new_block`.
-fn replace_block(document: &str, old_block: &str, new_block: &str) -> Vec<String> {
+fn list_documents_with_block_replaced(document: &str, old_block: &str, new_block: &str) -> Vec<String> {
     let (old_block, new_block) = (old_block.trim_matches('\n'), new_block.trim_matches('\n'));
     let lines: Vec<&str> = document.split_inclusive('\n').collect();
     let (count, first) = (old_block.lines().count(), old_block.lines().next().unwrap_or_default());

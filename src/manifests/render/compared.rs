@@ -27,7 +27,7 @@ impl Project {
             return self.releases.render(&[unedited]).pop()?.ok();
         }
         let overlay = self.overlays.find(set).filter(|overlay| overlay.uses_charts())?;
-        Some(self.overlays.read_build(overlay, &self.build_again(overlay, Drafts::new()).ok()?))
+        Some(self.overlays.parse_build_output(overlay, &self.build_again(overlay, Drafts::new()).ok()?))
     }
 
     /// Lists a diagnostic for each input that probably defines a Redis, but was not read, rendered or judged.

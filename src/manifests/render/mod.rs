@@ -47,7 +47,7 @@ pub(crate) use self::options::{ChartValues, RenderOptions};
 pub(crate) use self::project::Project;
 pub(crate) use self::reach::files::ChangedFiles;
 pub(crate) use self::reach::workloads::ReachedWorkloads;
-pub(crate) use self::sources::find::{Sources, find_sources, list_sources};
+pub(crate) use self::sources::find::{Sources, find_manifests_overlays_and_charts, list_sources};
 pub(crate) use self::sources::paths::normalize;
 pub(super) use self::sources::signs::describes_release;
 pub(crate) use self::sources::undeployed::{find_deployed, name_undeployed};

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::io::{self, Write};
 
 use crate::kubernetes::to_printable_line;
-use crate::report::forecast::Forecast;
+use crate::report::forecast::WebhookForecast;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 
 const COLUMNS: [&str; 18] = [
@@ -28,32 +28,34 @@ const COLUMNS: [&str; 18] = [
     "team",
 ];
 
-pub(super) fn write(
+pub(super) fn write_findings_as_csv(
     out: &mut dyn Write,
     report: &SavedReport,
-    forecast: &Forecast,
+    forecast: &WebhookForecast,
     team_label: &str,
 ) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
-    for unread in report.split_unread().0 {
-        table.write_record(COLUMNS.map(|column| escape_formula(&fill_unread(unread, column))))?;
+    for unread in report.split_unreadable_into_redis_and_other().0 {
+        table.write_record(
+            COLUMNS.map(|column| escape_spreadsheet_formula(&format_cell_for_unreadable_input(unread, column))),
+        )?;
     }
     let mut incidents = HashMap::new();
     for incident in report.current_incidents() {
-        incidents.entry(&incident.workload).or_insert_with(|| incident.describe());
+        incidents.entry(&incident.workload).or_insert_with(|| incident.message_with_explanation());
     }
-    for (finding, team) in report.findings.iter().zip(report.label_findings(team_label)) {
+    for (finding, team) in report.findings.iter().zip(report.list_label_value_of_each_finding(team_label)) {
         let incident = incidents.get(&finding.workload).map_or("", String::as_str);
-        let cells = build_row(finding, forecast, incident, team);
-        table.write_record(cells.iter().map(|cell| escape_formula(cell)))?;
+        let cells = build_finding_row(finding, forecast, incident, team);
+        table.write_record(cells.iter().map(|cell| escape_spreadsheet_formula(cell)))?;
     }
     table.flush()
 }
 
 /// Returns one cell of the row for an unreadable input that may contain Redis. Without such a row the table would
 /// suggest that the input has no problem.
-fn fill_unread(unread: &SavedUnread, column_name: &str) -> String {
+fn format_cell_for_unreadable_input(unread: &SavedUnread, column_name: &str) -> String {
     match column_name {
         "severity" => "high".to_owned(),
         "rule" => UNREAD_REDIS.to_owned(),
@@ -65,7 +67,12 @@ fn fill_unread(unread: &SavedUnread, column_name: &str) -> String {
 }
 
 /// Returns the cells of a finding's row, in the order of `COLUMNS`.
-fn build_row(finding: &SavedFinding, forecast: &Forecast, incident_description: &str, team: &str) -> [String; 18] {
+fn build_finding_row(
+    finding: &SavedFinding,
+    forecast: &WebhookForecast,
+    incident_description: &str,
+    team: &str,
+) -> [String; 18] {
     let number = |number: Option<usize>| number.map_or(String::new(), |number| number.to_string());
     [
         finding.severity.name().to_owned(),
@@ -76,7 +83,7 @@ fn build_row(finding: &SavedFinding, forecast: &Forecast, incident_description: 
         finding.workload.name.clone(),
         finding.subject.clone(),
         finding.message.clone(),
-        forecast.advice(finding).unwrap_or_default(),
+        forecast.format_advice_with_outcome(finding).unwrap_or_default(),
         finding.needs.clone().unwrap_or_default(),
         finding.file.clone().unwrap_or_default(),
         number(finding.line),
@@ -91,7 +98,7 @@ fn build_row(finding: &SavedFinding, forecast: &Forecast, incident_description: 
 
 /// Puts an apostrophe before text that a spreadsheet would run as a formula. Text after `;` is escaped too, because in
 /// many locales `;` starts a new cell.
-fn escape_formula(cell: &str) -> String {
+fn escape_spreadsheet_formula(cell: &str) -> String {
     let mut escaped = String::with_capacity(cell.len());
     for part in to_printable_line(cell).split_inclusive(';') {
         // Some spreadsheets ignore leading blanks and quotes, and also start a formula at a full-width `＝`, `＋`, `－` or
@@ -120,7 +127,7 @@ mod tests {
             ("redis-0", "redis-0"),
             ("a\r\nb", "a  b"),
         ] {
-            assert_eq!(escape_formula(cell), written);
+            assert_eq!(escape_spreadsheet_formula(cell), written);
         }
     }
 }

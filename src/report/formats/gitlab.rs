@@ -6,10 +6,10 @@ use std::path::Path;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use super::checkout::Checkout;
-use crate::report::forecast::Forecast;
-use crate::report::numbered::{Numbered, number};
-use crate::report::repeats::Repeats;
+use super::checkout::RepositoryCheckout;
+use crate::report::forecast::WebhookForecast;
+use crate::report::numbered::{Numbered, attach_positions};
+use crate::report::repeats::RepeatedFindings;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 use crate::rules::Severity;
 
@@ -35,16 +35,25 @@ struct Lines {
 
 /// Builds the issues of a report. Suppressed findings and unknown facts are omitted, because GitLab's format can't
 /// express either.
-pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
-    let findings = number(report.counted(), 0);
-    let repeats = Repeats::of_saved(&findings);
-    let known = findings.iter().filter(|finding| !finding.is_unknown() && repeats.is_first(finding));
-    let unread = report.split_unread().0.iter().map(|unread| build_unread_issue(unread, checkout));
-    unread.chain(known.map(|finding| build_issue(finding, forecast, checkout, &repeats))).collect()
+pub(super) fn build_code_quality_issues<'a>(
+    report: &'a SavedReport,
+    forecast: &WebhookForecast,
+    checkout: &RepositoryCheckout,
+) -> Vec<Issue<'a>> {
+    let findings = attach_positions(report.counted(), 0);
+    let repeats = RepeatedFindings::find_among_saved(&findings);
+    let known = findings.iter().filter(|finding| !finding.is_unknown() && repeats.is_first_occurrence(finding));
+    let unread = report
+        .split_unreadable_into_redis_and_other()
+        .0
+        .iter()
+        .map(|unread| build_issue_for_unreadable_input(unread, checkout));
+    unread.chain(known.map(|finding| build_issue_for_finding(finding, forecast, checkout, &repeats))).collect()
 }
 
-fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'static> {
-    let (path, begin) = (checkout.path_of(unread.file.as_deref().unwrap_or_default()), unread.line.unwrap_or(1));
+fn build_issue_for_unreadable_input(unread: &SavedUnread, checkout: &RepositoryCheckout) -> Issue<'static> {
+    let (path, begin) =
+        (checkout.path_from_repository_root(unread.file.as_deref().unwrap_or_default()), unread.line.unwrap_or(1));
     Issue {
         description: format!("may hold Redis and could not be read: {}", unread.why),
         check_name: UNREAD_REDIS,
@@ -54,22 +63,23 @@ fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'stati
     }
 }
 
-fn build_issue<'a>(
+fn build_issue_for_finding<'a>(
     finding: &Numbered<'a, SavedFinding>,
-    forecast: &Forecast,
-    checkout: &Checkout,
-    repeats: &Repeats,
+    forecast: &WebhookForecast,
+    checkout: &RepositoryCheckout,
+    repeats: &RepeatedFindings,
 ) -> Issue<'a> {
-    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("; {advice}"));
+    let advice = forecast.format_advice_with_outcome(finding).map_or(String::new(), |advice| format!("; {advice}"));
     let given_path = finding.path();
-    let path = finding.real_file().map_or_else(|| given_path.clone(), |file| checkout.path_of(file));
+    let path =
+        finding.file_on_disk().map_or_else(|| given_path.clone(), |file| checkout.path_from_repository_root(file));
     // An absolute path differs between CI runners, so a fingerprint of it would make every issue look new.
     let stable_path = if Path::new(&given_path).is_absolute() { &path } else { &given_path };
     Issue {
-        description: format!("{}: {}{advice}", finding.workload, repeats.message(finding)),
+        description: format!("{}: {}{advice}", finding.workload, repeats.format_message_with_occurrences(finding)),
         check_name: &finding.item.rule,
         fingerprint: compute_fingerprint(&finding.fingerprint, stable_path),
-        severity: map_severity(finding.severity),
+        severity: to_gitlab_severity(finding.severity),
         location: Location { path, lines: Lines { begin: finding.line.unwrap_or(1) } },
     }
 }
@@ -84,7 +94,7 @@ fn compute_fingerprint(issue_identity: &str, path: &str) -> String {
     })
 }
 
-fn map_severity(severity: Severity) -> &'static str {
+fn to_gitlab_severity(severity: Severity) -> &'static str {
     match severity {
         Severity::High => "critical",
         Severity::Medium => "major",

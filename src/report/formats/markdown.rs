@@ -5,12 +5,12 @@ use std::io::{self, Write};
 use crate::kubernetes::is_unprintable;
 use crate::report::changes::Comparison;
 use crate::report::difference::{DiffStatus, Difference};
-use crate::report::forecast::Forecast;
-use crate::report::numbered::{Numbered, number};
-use crate::report::page::counted;
-use crate::report::repeats::Repeats;
-use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
-use crate::report::tally::Tally;
+use crate::report::forecast::WebhookForecast;
+use crate::report::numbered::{Numbered, attach_positions};
+use crate::report::page::format_count_with_noun;
+use crate::report::repeats::RepeatedFindings;
+use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unreadable_redis_inputs};
+use crate::report::tally::FindingCounter;
 
 /// An invisible character. After `@`, `#` or `!` it keeps a name or number from becoming a mention or a link.
 const WORD_JOINER: char = '\u{2060}';
@@ -28,21 +28,26 @@ const COLUMNS: &str = "| Severity | Rule | What is wrong | Where | At admission 
 const CHANGE_COLUMNS: &str = "| Severity | Rule | Workload | What is wrong |\n|---|---|---|---|\n";
 
 /// The remaining byte budget for output lines, and the number of lines that did not fit.
-struct Room {
+struct ByteBudget {
     remaining_bytes: usize,
-    left_out: usize,
+    omitted_lines: usize,
 }
 
-impl Room {
+impl ByteBudget {
     fn new(bytes: usize) -> Self {
-        Self { remaining_bytes: bytes, left_out: 0 }
+        Self { remaining_bytes: bytes, omitted_lines: 0 }
     }
 
     /// Writes the lines that fit into the budget. `heading` is written before the first of them.
-    fn write(&mut self, out: &mut dyn Write, mut heading: &str, lines: impl Iterator<Item = String>) -> io::Result<()> {
+    fn write_lines_that_fit(
+        &mut self,
+        out: &mut dyn Write,
+        mut heading: &str,
+        lines: impl Iterator<Item = String>,
+    ) -> io::Result<()> {
         for line in lines {
             let Some(remaining) = self.remaining_bytes.checked_sub(heading.len() + line.len() + 1) else {
-                self.left_out += 1;
+                self.omitted_lines += 1;
                 continue;
             };
             writeln!(out, "{heading}{line}")?;
@@ -52,140 +57,181 @@ impl Room {
     }
 
     /// Writes how many lines did not fit, if any, and suggests `-o` with `complete_format` to see them all.
-    fn finish(self, out: &mut dyn Write, complete_format: &str) -> io::Result<()> {
-        if self.left_out == 0 {
+    fn write_omitted_lines_note(self, out: &mut dyn Write, complete_format: &str) -> io::Result<()> {
+        if self.omitted_lines == 0 {
             return Ok(());
         }
-        writeln!(out, "\nThere is no room here for {} more; `-o {complete_format}` shows all.", self.left_out)
+        writeln!(out, "\nThere is no room here for {} more; `-o {complete_format}` shows all.", self.omitted_lines)
     }
 }
 
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
-    let groups = report.group_findings();
-    let mut unsuppressed = number(&report.findings, 0);
+pub(super) fn write_markdown_report(
+    out: &mut dyn Write,
+    report: &SavedReport,
+    forecast: &WebhookForecast,
+) -> io::Result<()> {
+    let groups = report.group_findings_by_workload();
+    let mut unsuppressed = attach_positions(&report.findings, 0);
     unsuppressed.retain(|finding| finding.counts());
-    let repeats = Repeats::of_saved(&unsuppressed).with_saved_causes(report, &groups);
+    let repeats =
+        RepeatedFindings::find_among_saved(&unsuppressed).with_saved_findings_merged_by_cause(report, &groups);
     writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.sections.comparison {
-        write_changes(out, comparison)?;
+        write_comparison_section(out, comparison)?;
         bytes -= MAX_CHANGE_BYTES;
     }
-    let sections = groups.workloads.into_iter().map(|(workload, findings)| (workload.title(), findings));
-    let mut budget = Room::new(bytes);
-    let incidents = report.incident_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
-    budget.write(out, "\n### What has happened\n\n", incidents)?;
+    let sections = groups.workloads.into_iter().map(|(workload, findings)| (workload.display_name(), findings));
+    let mut budget = ByteBudget::new(bytes);
+    let incidents =
+        report.list_incidents_as_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
+    budget.write_lines_that_fit(out, "\n### What has happened\n\n", incidents)?;
     for (title, findings) in sections.chain([("Exceptions".to_owned(), groups.others)]) {
-        let shown = findings.iter().filter(|finding| is_shown(finding) && repeats.is_first(finding));
-        let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
-        budget.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
+        let shown = findings
+            .iter()
+            .filter(|finding| belongs_in_findings_table(finding) && repeats.is_first_occurrence(finding));
+        let rows = shown.map(|finding| format_finding_table_row(finding, forecast, &repeats));
+        budget.write_lines_that_fit(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
-    budget.finish(out, "html")?;
-    write_unread(out, "Could not be read", &report.unread)?;
-    write_unread(out, "Not judged", &report.not_judged)?;
-    write_unseen(out, report)
+    budget.write_omitted_lines_note(out, "html")?;
+    write_unreadable_inputs_section(out, "Could not be read", &report.unread)?;
+    write_unreadable_inputs_section(out, "Not judged", &report.not_judged)?;
+    write_unknown_facts_section(out, report)
 }
 
-fn write_changes(out: &mut dyn Write, comparison: &Comparison) -> io::Result<()> {
-    writeln!(out, "\n### {}", escape_markdown(&comparison.title()))?;
-    let mut budget = Room::new(MAX_CHANGE_BYTES);
-    budget.write(out, "\n", comparison.lines().map(|line| format!("- {}", escape_markdown(&line))))?;
-    budget.finish(out, "text")
+fn write_comparison_section(out: &mut dyn Write, comparison: &Comparison) -> io::Result<()> {
+    writeln!(out, "\n### {}", escape_markdown(&comparison.format_heading()))?;
+    let mut budget = ByteBudget::new(MAX_CHANGE_BYTES);
+    budget.write_lines_that_fit(
+        out,
+        "\n",
+        comparison.format_change_lines().map(|line| format!("- {}", escape_markdown(&line))),
+    )?;
+    budget.write_omitted_lines_note(out, "text")
 }
 
 /// Writes the difference between two reports. New findings come first, and unchanged findings are only counted.
-pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> io::Result<()> {
+pub(super) fn write_report_difference(out: &mut dyn Write, difference: &Difference) -> io::Result<()> {
     let incidents = difference.list_new_incidents();
-    let mut counts = Vec::from_iter((!incidents.is_empty()).then(|| counted(incidents.len(), "new incident")));
+    let mut counts =
+        Vec::from_iter((!incidents.is_empty()).then(|| format_count_with_noun(incidents.len(), "new incident")));
     for status in DiffStatus::ALL {
         let count = difference.of(status).count();
         counts.extend((count > 0).then(|| format!("{count} {}", status.name())));
     }
     let counts = if counts.is_empty() { "nothing found in either".to_owned() } else { counts.join(", ") };
-    writeln!(out, "## Plimsoll: {}{counts}", format_failure(difference.new))?;
-    let mut budget = Room::new(MAX_BYTES);
-    let warnings = difference.new.compare_runs(difference.old);
-    budget.write(out, "\n", warnings.iter().map(|warning| format!("**Warning:** {}.", escape_markdown(warning))))?;
-    budget.write(
+    writeln!(out, "## Plimsoll: {}{counts}", format_failure_prefix(difference.new))?;
+    let mut budget = ByteBudget::new(MAX_BYTES);
+    let warnings = difference.new.list_comparability_warnings(difference.old);
+    budget.write_lines_that_fit(
+        out,
+        "\n",
+        warnings.iter().map(|warning| format!("**Warning:** {}.", escape_markdown(warning))),
+    )?;
+    budget.write_lines_that_fit(
         out,
         "\n### What has happened\n\n",
         incidents.iter().map(|line| format!("- {}", escape_markdown(line))),
     )?;
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
-        let mut findings = number(difference.of(status), 0);
+        let mut findings = attach_positions(difference.of(status), 0);
         findings.sort_by_key(|finding| finding.urgency());
-        let repeats = Repeats::of_saved(&findings);
-        findings.retain(|finding| repeats.is_first(finding));
-        let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());
-        budget.write(out, &head, findings.iter().map(|finding| format_change(finding, &repeats)))?;
+        let repeats = RepeatedFindings::find_among_saved(&findings);
+        findings.retain(|finding| repeats.is_first_occurrence(finding));
+        let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.section_heading());
+        budget.write_lines_that_fit(
+            out,
+            &head,
+            findings.iter().map(|finding| format_difference_table_row(finding, &repeats)),
+        )?;
     }
-    budget.finish(out, "text")
+    budget.write_omitted_lines_note(out, "text")
 }
 
-fn format_change(finding: &Numbered<SavedFinding>, repeats: &Repeats) -> String {
-    let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload_with_file()));
-    format!("| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&repeats.message(finding)))
+fn format_difference_table_row(finding: &Numbered<SavedFinding>, repeats: &RepeatedFindings) -> String {
+    let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.format_workload_with_file()));
+    format!(
+        "| {} | {rule} | {workload} | {} |",
+        finding.severity,
+        escape_markdown(&repeats.format_message_with_occurrences(finding))
+    )
 }
 
-fn is_shown(finding: &SavedFinding) -> bool {
+fn belongs_in_findings_table(finding: &SavedFinding) -> bool {
     finding.counts() && !finding.is_unknown()
 }
 
 /// Formats the headline of a report, such as `2 high, 1 low on 3 Redis workloads`.
 fn format_headline(report: &SavedReport) -> String {
     let mut parts = Vec::new();
-    let incidents = report.incident_notes().len();
+    let incidents = report.list_incidents_as_notes().len();
     if incidents > 0 {
-        parts.push(counted(incidents, "incident"));
+        parts.push(format_count_with_noun(incidents, "incident"));
     }
-    let counts = Tally::new(report).count_all();
-    parts.extend(counts.describe_known());
+    let counts = FindingCounter::new(report).count_all_findings();
+    parts.extend(counts.format_counts_by_severity());
     let summary = &report.summary;
     if parts.is_empty() && report.unread_redis == 0 {
         parts.push(if report.sections.comparison.is_some() { "no new finding" } else { "nothing found" }.to_owned());
     }
-    parts.extend(summary.others(counts.unknown));
-    format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
+    parts.extend(summary.format_unknown_suppressed_and_skipped_counts(counts.unknown));
+    format!(
+        "{}{} on {}",
+        format_failure_prefix(report),
+        parts.join(", "),
+        format_count_with_noun(summary.workloads, "Redis workload")
+    )
 }
 
 /// Returns the prefix `failed, …; ` for a headline if a Redis may not have been read or compared; otherwise an empty
 /// string.
-fn format_failure(report: &SavedReport) -> String {
-    if report.sections.comparison.as_ref().is_some_and(|comparison| !comparison.is_complete()) {
+fn format_failure_prefix(report: &SavedReport) -> String {
+    if report.sections.comparison.as_ref().is_some_and(|comparison| !comparison.is_everything_compared()) {
         return "failed, not everything was compared; ".to_owned();
     }
-    describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
+    describe_unreadable_redis_inputs(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
 }
 
-fn format_row(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats: &Repeats) -> String {
+fn format_finding_table_row(
+    finding: &Numbered<SavedFinding>,
+    forecast: &WebhookForecast,
+    repeats: &RepeatedFindings,
+) -> String {
     let mut advice = String::new();
-    for sentence in forecast.advice(finding).into_iter().chain(repeats.list_merged(finding)) {
+    for sentence in
+        forecast.format_advice_with_outcome(finding).into_iter().chain(repeats.describe_same_cause_findings(finding))
+    {
         advice.push_str("<br>");
         advice.push_str(&escape_markdown(&sentence));
     }
-    let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&repeats.message(finding)));
+    let (rule, message) =
+        (escape_markdown(&finding.rule), escape_markdown(&repeats.format_message_with_occurrences(finding)));
     let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
     format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")
 }
 
-fn write_unread(out: &mut dyn Write, title: &str, unread: &[SavedUnread]) -> io::Result<()> {
-    let mut budget = Room::new(MAX_LIST_BYTES);
+fn write_unreadable_inputs_section(out: &mut dyn Write, title: &str, unread: &[SavedUnread]) -> io::Result<()> {
+    let mut budget = ByteBudget::new(MAX_LIST_BYTES);
     let lines = unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
-    budget.write(out, &format!("\n### {title}\n\n"), lines)?;
-    budget.finish(out, "html")
+    budget.write_lines_that_fit(out, &format!("\n### {title}\n\n"), lines)?;
+    budget.write_omitted_lines_note(out, "html")
 }
 
 /// Lists the unknown facts in a collapsed section, because they are neither passes nor failures.
-fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+fn write_unknown_facts_section(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     let unknown: Vec<&SavedFinding> = report.counted().filter(|finding| finding.is_unknown()).collect();
     if unknown.is_empty() {
         return Ok(());
     }
-    writeln!(out, "\n<details><summary>{} could not be determined</summary>\n", counted(unknown.len(), "fact"))?;
+    writeln!(
+        out,
+        "\n<details><summary>{} could not be determined</summary>\n",
+        format_count_with_noun(unknown.len(), "fact")
+    )?;
     let lines = unknown.iter().map(|finding| format!("{}: {}", finding.workload, finding.message));
-    let mut budget = Room::new(MAX_LIST_BYTES);
-    budget.write(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
-    budget.finish(out, "html")?;
+    let mut budget = ByteBudget::new(MAX_LIST_BYTES);
+    budget.write_lines_that_fit(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
+    budget.write_omitted_lines_note(out, "html")?;
     writeln!(out, "\n</details>")
 }
 

@@ -15,14 +15,14 @@ use std::io;
 
 use clap::ValueEnum;
 
-pub(crate) use self::checkout::Checkout;
+pub(crate) use self::checkout::RepositoryCheckout;
 use super::difference::Difference;
-use super::forecast::Forecast;
-use super::format::{ToJson as _, ToText, write_json};
+use super::forecast::WebhookForecast;
+use super::format::{ToJson as _, ToText, write_terminal_safe_json};
 use super::gate::Gate;
 use super::page::Page;
 use super::saved::SavedReport;
-use super::summary::Progress;
+use super::summary::ChangesSinceReport;
 use super::trend::TrendPoint;
 
 /// How findings are written.
@@ -54,11 +54,11 @@ pub(crate) struct FormatOptions {
     /// True if SARIF output keeps suppressed findings, fixed findings and unknown facts.
     pub(crate) sarif_all: bool,
     /// The repository to whose root the paths for GitHub and GitLab are relative.
-    pub(crate) checkout: Checkout,
+    pub(crate) checkout: RepositoryCheckout,
     /// The key of the label that gives a workload's team; `None` if the user has not chosen one.
     pub(crate) team_label: Option<String>,
     /// The changes since the previous report, for the HTML page.
-    pub(crate) progress: Option<Progress>,
+    pub(crate) progress: Option<ChangesSinceReport>,
 }
 
 impl FormatOptions {
@@ -66,7 +66,7 @@ impl FormatOptions {
         self.team_label.as_deref().unwrap_or("team")
     }
 
-    fn for_page<'a>(&'a self, trend: &'a [TrendPoint]) -> html::PageOptions<'a> {
+    fn to_html_page_options<'a>(&'a self, trend: &'a [TrendPoint]) -> html::PageOptions<'a> {
         html::PageOptions {
             trend,
             progress: self.progress.as_ref(),
@@ -94,29 +94,37 @@ impl Findings<'_> {
     /// # Errors
     /// Fails if writing to `page` fails.
     pub fn write(&self, format: FindingsFormat, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_with(format, &FormatOptions::default(), page)
+        self.write_with_options(format, &FormatOptions::default(), page)
     }
 
     /// Writes the findings in `format`, with the given format options.
-    pub(crate) fn write_with(
+    pub(crate) fn write_with_options(
         &self,
         format: FindingsFormat,
         options: &FormatOptions,
         page: &mut Page<'_>,
     ) -> io::Result<()> {
-        let forecast = &Forecast::new(self.saved);
+        let forecast = &WebhookForecast::new(self.saved);
         match format {
             FindingsFormat::Text => self.text.write_text(page),
-            FindingsFormat::Json => write_json(page.out, self.saved),
-            FindingsFormat::Sarif => {
-                write_json(page.out, &sarif::log(self.saved, forecast, options.sarif_all, &options.checkout))
+            FindingsFormat::Json => write_terminal_safe_json(page.out, self.saved),
+            FindingsFormat::Sarif => write_terminal_safe_json(
+                page.out,
+                &sarif::build_report_log(self.saved, forecast, options.sarif_all, &options.checkout),
+            ),
+            FindingsFormat::Junit => junit::write_junit_xml(page.out, self.saved, forecast, self.gate),
+            FindingsFormat::Markdown => markdown::write_markdown_report(page.out, self.saved, forecast),
+            FindingsFormat::Csv => csv::write_findings_as_csv(page.out, self.saved, forecast, options.team_label()),
+            FindingsFormat::Html => {
+                html::write_html_page(page.out, self.saved, forecast, &options.to_html_page_options(self.trend))
             }
-            FindingsFormat::Junit => junit::write(page.out, self.saved, forecast, self.gate),
-            FindingsFormat::Markdown => markdown::write(page.out, self.saved, forecast),
-            FindingsFormat::Csv => csv::write(page.out, self.saved, forecast, options.team_label()),
-            FindingsFormat::Html => html::write(page.out, self.saved, forecast, &options.for_page(self.trend)),
-            FindingsFormat::Github => github::write(page.out, self.saved, forecast, &options.checkout),
-            FindingsFormat::Gitlab => write_json(page.out, &gitlab::issues(self.saved, forecast, &options.checkout)),
+            FindingsFormat::Github => {
+                github::write_report_annotations(page.out, self.saved, forecast, &options.checkout)
+            }
+            FindingsFormat::Gitlab => write_terminal_safe_json(
+                page.out,
+                &gitlab::build_code_quality_issues(self.saved, forecast, &options.checkout),
+            ),
         }
     }
 }
@@ -150,43 +158,64 @@ impl Difference<'_> {
     /// # Errors
     /// Fails if writing to `page` fails.
     pub fn write(&self, format: DifferenceFormat, gate: Gate, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_with(format, gate, &FormatOptions::default(), page)
+        self.write_with_options(format, gate, &FormatOptions::default(), page)
     }
 
     /// Writes the difference in `format`, with the given format options.
-    pub(crate) fn write_with(
+    pub(crate) fn write_with_options(
         &self,
         format: DifferenceFormat,
         gate: Gate,
         options: &FormatOptions,
         page: &mut Page<'_>,
     ) -> io::Result<()> {
-        let forecast = &Forecast::new(self.new);
+        let forecast = &WebhookForecast::new(self.new);
         match format {
             DifferenceFormat::Text => self.write_text(page),
-            DifferenceFormat::Json => write_json(page.out, &self.to_json()),
-            DifferenceFormat::Markdown => markdown::write_difference(page.out, self),
-            DifferenceFormat::Sarif => {
-                write_json(page.out, &sarif::log_of_difference(self, forecast, options.sarif_all, &options.checkout))
+            DifferenceFormat::Json => write_terminal_safe_json(page.out, &self.to_json()),
+            DifferenceFormat::Markdown => markdown::write_report_difference(page.out, self),
+            DifferenceFormat::Sarif => write_terminal_safe_json(
+                page.out,
+                &sarif::build_difference_log(self, forecast, options.sarif_all, &options.checkout),
+            ),
+            DifferenceFormat::Github => {
+                github::write_finding_annotations(page.out, self.new_or_worse_findings(), forecast, &options.checkout)
             }
-            DifferenceFormat::Github => github::annotate(page.out, self.added(), forecast, &options.checkout),
-            DifferenceFormat::Gitlab => {
-                write_json(page.out, &gitlab::issues(&self.report_added(), forecast, &options.checkout))
+            DifferenceFormat::Gitlab => write_terminal_safe_json(
+                page.out,
+                &gitlab::build_code_quality_issues(
+                    &self.build_report_of_new_or_worse_findings(),
+                    forecast,
+                    &options.checkout,
+                ),
+            ),
+            DifferenceFormat::Junit => {
+                junit::write_junit_xml(page.out, &self.build_report_of_new_or_worse_findings(), forecast, gate)
             }
-            DifferenceFormat::Junit => junit::write(page.out, &self.report_added(), forecast, gate),
-            DifferenceFormat::Csv => csv::write(page.out, &self.report_added(), forecast, options.team_label()),
+            DifferenceFormat::Csv => csv::write_findings_as_csv(
+                page.out,
+                &self.build_report_of_new_or_worse_findings(),
+                forecast,
+                options.team_label(),
+            ),
             DifferenceFormat::Html => {
-                let options = FormatOptions { progress: Some(Progress::new(self)), ..options.clone() };
-                html::write(page.out, self.new, forecast, &options.for_page(&TrendPoint::of_all([self.old, self.new])))
+                let options = FormatOptions { progress: Some(ChangesSinceReport::new(self)), ..options.clone() };
+                html::write_html_page(
+                    page.out,
+                    self.new,
+                    forecast,
+                    &options.to_html_page_options(&TrendPoint::of_all([self.old, self.new])),
+                )
             }
         }
     }
 
     /// Returns the later report with only the findings that are new or worse.
-    pub(crate) fn report_added(&self) -> SavedReport {
+    pub(crate) fn build_report_of_new_or_worse_findings(&self) -> SavedReport {
         let SavedReport { summary, time, unread, not_judged, .. } = self.new;
         // Workloads without a new or worse finding are omitted, because a format would report them as free of findings.
-        let affected: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
+        let affected: HashSet<_> =
+            self.new_or_worse_findings().map(|finding| (&finding.workload, &finding.workload_file)).collect();
         let workloads = self
             .new
             .workloads
@@ -194,8 +223,17 @@ impl Difference<'_> {
             .filter(|saved| affected.contains(&(&saved.object, &saved.file)))
             .cloned()
             .collect();
-        let mut added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
-        added.countings = self.number_added().iter().map(|finding| self.new.find_counting(finding)).collect();
+        let mut added = SavedReport::from_findings(
+            self.new_or_worse_findings().cloned().collect(),
+            workloads,
+            summary.objects,
+            *time,
+        );
+        added.gate_adjustments = self
+            .list_new_or_worse_with_positions()
+            .iter()
+            .map(|finding| self.new.find_gate_adjustment(finding))
+            .collect();
         added.sections.namespace_labels.clone_from(&self.new.sections.namespace_labels);
         SavedReport {
             unread: unread.clone(),

@@ -15,7 +15,7 @@ impl ToJson for Impact {
             "version": VERSION,
             "old": self.policies.old,
             "new": self.policies.new,
-            "workloads": self.workloads.iter().map(workload_json).collect::<Vec<_>>(),
+            "workloads": self.workloads.iter().map(workload_impact_to_json).collect::<Vec<_>>(),
             "namespaces": self.namespaces.iter().map(SavedNamespace::new).collect::<Vec<_>>(),
             "summary": {
                 "denied": summary.denied,
@@ -36,22 +36,22 @@ impl ToJson for Impact {
     }
 }
 
-fn workload_json(workload: &WorkloadImpact) -> Value {
+fn workload_impact_to_json(workload: &WorkloadImpact) -> Value {
     json!({
         "workload": workload.object,
         "policy": {"old": workload.policy.old, "new": workload.policy.new},
-        "create": outcomes_json(&workload.create),
-        "rollout": workload.rollout.as_ref().map(outcomes_json),
+        "create": old_and_new_outcome_to_json(&workload.create),
+        "rollout": workload.rollout.as_ref().map(old_and_new_outcome_to_json),
         "changes": workload.changed_paths(),
         "sideEffects": workload.side_effects(),
     })
 }
 
-fn outcomes_json(outcomes: &Change<Outcome>) -> Value {
-    json!({"old": outcome_json(&outcomes.old), "new": outcome_json(&outcomes.new)})
+fn old_and_new_outcome_to_json(outcomes: &Change<Outcome>) -> Value {
+    json!({"old": outcome_to_json(&outcomes.old), "new": outcome_to_json(&outcomes.new)})
 }
 
-fn outcome_json(outcome: &Outcome) -> Value {
+fn outcome_to_json(outcome: &Outcome) -> Value {
     json!({
         "denied": outcome.denied,
         "warned": outcome.warned,

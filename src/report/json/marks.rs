@@ -10,7 +10,7 @@ impl ToJson for Marks {
     fn to_json(&self) -> Value {
         let mut workloads = Vec::new();
         for workload in &self.workloads {
-            let values: Vec<Value> = workload.values.iter().map(value_json).collect();
+            let values: Vec<Value> = workload.values.iter().map(marked_value_to_json).collect();
             workloads.push(json!({
                 "workload": workload.object,
                 "unreadable": workload.is_unreadable,
@@ -21,7 +21,7 @@ impl ToJson for Marks {
     }
 }
 
-fn value_json(value: &MarkedValue) -> Value {
+fn marked_value_to_json(value: &MarkedValue) -> Value {
     json!({
         "container": value.container,
         "path": value.path,

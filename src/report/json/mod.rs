@@ -91,12 +91,13 @@ impl ToJson for Inspection {
 /// Returns the JSON Schema of the output of `inspect -o json`.
 #[must_use]
 pub fn models_schema() -> Value {
-    let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(RecursiveTransform(join_lines));
+    let settings =
+        SchemaSettings::draft2020_12().for_serialize().with_transform(RecursiveTransform(join_description_lines));
     settings.into_generator().into_root_schema_for::<Models>().to_value()
 }
 
 /// Joins the lines of a schema's description, which come from a wrapped doc comment, into one line.
-fn join_lines(schema: &mut Schema) {
+fn join_description_lines(schema: &mut Schema) {
     if let Some(Value::String(description)) = schema.get_mut("description") {
         *description = description.replace('\n', " ");
     }
@@ -110,11 +111,11 @@ impl ToJson for RuleTable {
 }
 
 fn rules_to_json(rules: &[RuleInfo], profiles: &[(&str, Policies)]) -> Value {
-    let rules: Vec<Value> = rules.iter().map(|rule| rule_json(rule, profiles)).collect();
+    let rules: Vec<Value> = rules.iter().map(|rule| rule_to_json(rule, profiles)).collect();
     json!({"version": VERSION, "rules": rules})
 }
 
-fn rule_json(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> Value {
+fn rule_to_json(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> Value {
     let mut actions = Map::new();
     for (name, policies) in profiles {
         let (action, otherwise) = policies.of(&Target::namespace("")).action(rule.id, rule.severity);

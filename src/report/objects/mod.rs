@@ -20,7 +20,7 @@ const FINGERPRINT: &str = "fingerprint";
 /// The content of a `Report` or `PolicyReport` object, without its metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct ObjectReport {
+pub(crate) struct PolicyReportObject {
     /// The tool that wrote the report; empty if each result has its own `source`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) source: String,
@@ -29,7 +29,7 @@ pub(crate) struct ObjectReport {
     pub(crate) scope: Option<Reference>,
     pub(crate) summary: ResultCounts,
     /// The results. Plimsoll's reports list the most severe result first.
-    pub(crate) results: Vec<ObjectResult>,
+    pub(crate) results: Vec<PolicyReportResult>,
 }
 
 /// A reference from a report object to the Kubernetes object that it is about.
@@ -59,7 +59,7 @@ pub(crate) struct ResultCounts {
 /// The result of one rule in a report object.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct ObjectResult {
+pub(crate) struct PolicyReportResult {
     pub(crate) policy: String,
     pub(crate) rule: String,
     /// The kind of result: `pass`, `fail`, `warn`, `error` or `skip`.
@@ -76,7 +76,7 @@ pub(crate) struct ObjectResult {
     pub(crate) resources: Vec<Reference>,
 }
 
-impl ObjectResult {
+impl PolicyReportResult {
     /// Returns the fingerprint that identifies the finding over time; empty for another tool's result.
     pub(crate) fn fingerprint(&self) -> &str {
         self.properties.get(FINGERPRINT).map(String::as_str).unwrap_or_default()
@@ -84,7 +84,7 @@ impl ObjectResult {
 }
 
 impl Reference {
-    pub(crate) fn of(object: &ObjectRef, uid: &str) -> Self {
+    pub(crate) fn from_object_and_uid(object: &ObjectRef, uid: &str) -> Self {
         let ObjectRef { api_version, kind, namespace, name } = object.clone();
         Self { api_version, kind, namespace, name, uid: uid.to_owned() }
     }

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{ObjectReport, ObjectResult, Reference, SOURCE};
+use super::{PolicyReportObject, PolicyReportResult, Reference, SOURCE};
 use crate::kubernetes::{ObjectRef, Pointer, parse_object};
 use crate::policy::Action;
 use crate::report::saved::{Inner, SavedFinding, SavedFix, SavedReport, SavedServer, SavedWorkload};
@@ -16,9 +16,9 @@ use crate::rules::{Applicability, Severity, UNKNOWN_FACT};
 
 /// The namespace, name, API group and kind of a workload. The API version is omitted, since tools may use different
 /// versions.
-type Key = (String, String, String, String);
+type UnversionedWorkloadKey = (String, String, String, String);
 
-impl ObjectReport {
+impl PolicyReportObject {
     /// Parses the JSON of a report object, whatever tool wrote it; `None` if the JSON is not a report.
     pub(crate) fn parse_json(json_text: &str) -> Option<Self> {
         let object = parse_object(json_text).ok()?;
@@ -31,7 +31,7 @@ impl ObjectReport {
         Some(report)
     }
 
-    fn is_own(&self) -> bool {
+    fn is_written_by_plimsoll(&self) -> bool {
         self.source == SOURCE
     }
 }
@@ -39,18 +39,20 @@ impl ObjectReport {
 impl SavedReport {
     /// Builds a report from the report objects of a cluster, with `time` as the time of its creation.
     #[must_use]
-    pub(crate) fn of_objects(reports: &[ObjectReport], time: Timestamp) -> Self {
-        let mut workloads: BTreeMap<Key, (ObjectRef, Vec<SavedFinding>)> = BTreeMap::new();
-        for workload in reports.iter().filter(|report| report.is_own()).filter_map(|report| report.scope.as_ref()) {
-            workloads.entry(workload.key()).or_insert_with(|| (workload.to_object_ref(), Vec::new()));
+    pub(crate) fn from_report_objects(reports: &[PolicyReportObject], time: Timestamp) -> Self {
+        let mut workloads: BTreeMap<UnversionedWorkloadKey, (ObjectRef, Vec<SavedFinding>)> = BTreeMap::new();
+        for workload in
+            reports.iter().filter(|report| report.is_written_by_plimsoll()).filter_map(|report| report.scope.as_ref())
+        {
+            workloads.entry(workload.to_workload_key()).or_insert_with(|| (workload.to_object_ref(), Vec::new()));
         }
         for report in reports {
             for result in report.results.iter().filter(|result| !matches!(&*result.result, "pass" | "skip")) {
                 let scope = report.scope.as_slice();
                 let targets = if result.resources.is_empty() { scope } else { &result.resources };
                 for workload in targets {
-                    if let Some((workload, findings)) = workloads.get_mut(&workload.key()) {
-                        findings.push(result.finding(report, workload));
+                    if let Some((workload, findings)) = workloads.get_mut(&workload.to_workload_key()) {
+                        findings.push(result.to_saved_finding(report, workload));
                     }
                 }
             }
@@ -64,15 +66,15 @@ impl SavedReport {
                 first.urgency().cmp(&second.urgency()).then_with(|| first.rule.cmp(&second.rule))
             });
             findings.extend(workload_findings);
-            saved_workloads.push(unseen_workload(workload));
+            saved_workloads.push(build_placeholder_workload(workload));
         }
         findings.sort_by_cached_key(|finding| !finding.is_fatal());
-        Self::of_findings(findings, saved_workloads, reports.len(), time)
+        Self::from_findings(findings, saved_workloads, reports.len(), time)
     }
 }
 
 impl Reference {
-    fn key(&self) -> Key {
+    fn to_workload_key(&self) -> UnversionedWorkloadKey {
         let group = self.api_version.split_once('/').map_or("", |(group, _)| group);
         (self.namespace.clone(), self.name.clone(), group.to_owned(), self.kind.clone())
     }
@@ -82,17 +84,18 @@ impl Reference {
     }
 }
 
-impl ObjectResult {
-    fn finding(&self, report: &ObjectReport, workload: &ObjectRef) -> SavedFinding {
-        let is_own = report.is_own();
+impl PolicyReportResult {
+    fn to_saved_finding(&self, report: &PolicyReportObject, workload: &ObjectRef) -> SavedFinding {
+        let is_own = report.is_written_by_plimsoll();
         let source = if self.source.is_empty() { &report.source } else { &self.source };
         let parts = [source, &self.policy, &self.rule].into_iter().filter(|part| !part.is_empty());
         let full_name = parts.map(String::as_str).collect::<Vec<_>>().join("/");
         let rule = if is_own { self.rule.clone() } else { full_name };
         let property = |name: &str| if is_own { self.properties.get(name).cloned() } else { None };
-        let (object, at, line) = parse_place(workload, &property("place").unwrap_or_default());
+        let (object, at, line) = parse_object_pointer_and_line(workload, &property("place").unwrap_or_default());
         let fix = property("fix").map(|description| SavedFix {
-            applicability: read(&property("applicability").unwrap_or_default()).unwrap_or(Applicability::Display),
+            applicability: parse_enum_variant(&property("applicability").unwrap_or_default())
+                .unwrap_or(Applicability::Display),
             description,
             patches: json!([]),
             edits: Vec::new(),
@@ -119,7 +122,7 @@ impl ObjectResult {
             related: Vec::new(),
             needs: (rule == UNKNOWN_FACT).then(|| self.message.clone()),
             fix,
-            action: read(&property("action").unwrap_or_default()).unwrap_or(Action::Audit),
+            action: parse_enum_variant(&property("action").unwrap_or_default()).unwrap_or(Action::Audit),
             suppressed_by: None,
             rule,
         }
@@ -127,13 +130,13 @@ impl ObjectResult {
 }
 
 /// Parses an enum variant, such as an action or a severity, from its name in JSON.
-fn read<T: DeserializeOwned>(variant_name: &str) -> Option<T> {
+fn parse_enum_variant<T: DeserializeOwned>(variant_name: &str) -> Option<T> {
     serde_json::from_value(json!(variant_name)).ok()
 }
 
 /// Parses a result's property `place`, which is a JSON pointer into the workload or the kind and name of another
 /// object, optionally followed by a line number.
-fn parse_place(workload: &ObjectRef, place_text: &str) -> (ObjectRef, Pointer, Option<u32>) {
+fn parse_object_pointer_and_line(workload: &ObjectRef, place_text: &str) -> (ObjectRef, Pointer, Option<u32>) {
     let (place_text, line) = match place_text.rsplit_once(" line ") {
         Some((before, line)) => (before, line.parse().ok()),
         None => (place_text, None),
@@ -148,7 +151,11 @@ fn parse_place(workload: &ObjectRef, place_text: &str) -> (ObjectRef, Pointer, O
 
 /// Parses the severity of a result. Many tools give no severity, and such a result counts as `Info`.
 fn parse_severity(severity_name: &str) -> Severity {
-    if severity_name == "critical" { Severity::High } else { read(severity_name).unwrap_or(Severity::Info) }
+    if severity_name == "critical" {
+        Severity::High
+    } else {
+        parse_enum_variant(severity_name).unwrap_or(Severity::Info)
+    }
 }
 
 fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
@@ -157,7 +164,7 @@ fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
 }
 
 /// Builds the entry for a workload of which only the findings are known, and not its containers or memory.
-fn unseen_workload(object: ObjectRef) -> SavedWorkload {
+fn build_placeholder_workload(object: ObjectRef) -> SavedWorkload {
     let server = SavedServer {
         container: "(not in the report)".to_owned(),
         request_bytes: None,
@@ -197,8 +204,8 @@ mod tests {
         };
         let objects = [foreign_report("cart"), own_report, foreign_report("web")];
         let reports: Vec<_> =
-            objects.iter().filter_map(|object| ObjectReport::parse_json(&object.to_string())).collect();
-        let report = SavedReport::of_objects(&reports, Timestamp::UNIX_EPOCH);
+            objects.iter().filter_map(|object| PolicyReportObject::parse_json(&object.to_string())).collect();
+        let report = SavedReport::from_report_objects(&reports, Timestamp::UNIX_EPOCH);
         let severities: Vec<_> = report.findings.iter().map(|finding| (&*finding.rule, finding.severity)).collect();
         assert_eq!(severities, [("maxmemory-missing", Severity::High), ("kyverno/limits/cpu", Severity::Info)]);
         assert_eq!(report.findings[0].place(), "ConfigMap shop/cart  line 3");

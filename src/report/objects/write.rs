@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{FINGERPRINT, ObjectReport, ObjectResult, Reference, ResultCounts, SOURCE};
+use super::{FINGERPRINT, PolicyReportObject, PolicyReportResult, Reference, ResultCounts, SOURCE};
 use crate::engine::Judged;
 use crate::kubernetes::ObjectRef;
 use crate::rules::{Finding, Severity, UNKNOWN_FACT};
@@ -15,17 +15,20 @@ const TIMESTAMP_BYTES: usize = r#","timestamp":{"seconds":1800000000,"nanos":0}"
 /// The maximum size of one text field of a result. A policy's custom rules may have messages of any length.
 const MAX_TEXT_BYTES: usize = 1 << 10;
 
-impl ObjectReport {
+impl PolicyReportObject {
     /// Builds the report object for a workload's findings under one policy. The caller must first remove details of
     /// other objects from the findings.
     pub(crate) fn new(workload: &ObjectRef, uid: &str, policy_name: &str, judged: &[Judged]) -> Self {
-        let mut report =
-            Self { source: SOURCE.to_owned(), scope: Some(Reference::of(workload, uid)), ..Self::default() };
+        let mut report = Self {
+            source: SOURCE.to_owned(),
+            scope: Some(Reference::from_object_and_uid(workload, uid)),
+            ..Self::default()
+        };
         let mut remaining_bytes = MAX_RESULTS_BYTES;
         let mut has_capacity = true;
         for judged in judged {
-            let result = ObjectResult::new(policy_name, judged);
-            report.summary.add(&result.result);
+            let result = PolicyReportResult::new(policy_name, judged);
+            report.summary.increment_count_for(&result.result);
             let bytes = serde_json::to_string(&result).map_or(usize::MAX, |text| text.len() + 1 + TIMESTAMP_BYTES);
             has_capacity &= bytes <= remaining_bytes;
             if has_capacity {
@@ -37,13 +40,13 @@ impl ObjectReport {
     }
 
     /// Returns the number of results that did not fit into the report; 0 for another tool's report.
-    pub(crate) fn left_out(&self) -> usize {
-        if self.source == SOURCE { self.summary.all().saturating_sub(self.results.len()) } else { 0 }
+    pub(crate) fn count_omitted_results(&self) -> usize {
+        if self.source == SOURCE { self.summary.total().saturating_sub(self.results.len()) } else { 0 }
     }
 }
 
 impl ResultCounts {
-    fn add(&mut self, result_kind: &str) {
+    fn increment_count_for(&mut self, result_kind: &str) {
         match result_kind {
             "fail" => self.fail += 1,
             "warn" => self.warn += 1,
@@ -51,30 +54,30 @@ impl ResultCounts {
         }
     }
 
-    fn all(&self) -> usize {
+    fn total(&self) -> usize {
         self.pass + self.fail + self.warn + self.error + self.skip
     }
 }
 
-impl ObjectResult {
+impl PolicyReportResult {
     fn new(policy_name: &str, judged: &Judged) -> Self {
         let finding = &judged.finding;
         let mut properties = BTreeMap::from([
             ("action".to_owned(), judged.action.name().to_owned()),
             (FINGERPRINT.to_owned(), finding.fingerprint()),
-            ("place".to_owned(), truncate_text(&format_place(finding))),
-            ("subject".to_owned(), truncate_text(&finding.subject)),
+            ("place".to_owned(), truncate_to_max_text_bytes(&format_finding_location(finding))),
+            ("subject".to_owned(), truncate_to_max_text_bytes(&finding.subject)),
         ]);
         if let Some(fix) = &finding.fix {
-            properties.insert("fix".to_owned(), truncate_text(&fix.description));
+            properties.insert("fix".to_owned(), truncate_to_max_text_bytes(&fix.description));
             properties.insert("applicability".to_owned(), fix.applicability.name().to_owned());
         }
         Self {
             policy: policy_name.to_owned(),
             rule: finding.rule.to_string(),
-            result: classify_result(finding).to_owned(),
+            result: choose_fail_warn_or_error(finding).to_owned(),
             severity: finding.severity.name().to_owned(),
-            message: truncate_text(&finding.message),
+            message: truncate_to_max_text_bytes(&finding.message),
             properties,
             source: SOURCE.to_owned(),
             ..Self::default()
@@ -84,7 +87,7 @@ impl ObjectResult {
 
 /// Returns `fail` for medium and high severity, which predict an outage or data loss, and `warn` below that. An unknown
 /// fact is an `error`, as the report CRD defines that value.
-fn classify_result(finding: &Finding) -> &'static str {
+fn choose_fail_warn_or_error(finding: &Finding) -> &'static str {
     if finding.rule == UNKNOWN_FACT {
         return "error";
     }
@@ -93,7 +96,7 @@ fn classify_result(finding: &Finding) -> &'static str {
 
 /// Formats the location of a finding. For an object other than the workload the path is omitted, because that object's
 /// keys are free text.
-fn format_place(finding: &Finding) -> String {
+fn format_finding_location(finding: &Finding) -> String {
     let at = &finding.at;
     let place = if at.object == finding.workload {
         at.at.to_string()
@@ -103,7 +106,7 @@ fn format_place(finding: &Finding) -> String {
     at.line.map_or_else(|| place.clone(), |line| format!("{place} line {line}"))
 }
 
-fn truncate_text(text: &str) -> String {
+fn truncate_to_max_text_bytes(text: &str) -> String {
     if text.len() <= MAX_TEXT_BYTES {
         return text.to_owned();
     }
@@ -134,17 +137,17 @@ mod tests {
         for number in 0..100 {
             findings.push(build_judged_finding("a", Severity::High, &format!("redis-{number}"), message.clone()));
         }
-        let report = ObjectReport::new(&cart_workload(), "a", "baseline", &findings);
+        let report = PolicyReportObject::new(&cart_workload(), "a", "baseline", &findings);
         let bytes = serde_json::to_string(&report.results).unwrap().len();
         assert!(bytes <= MAX_RESULTS_BYTES + 1 && bytes > MAX_RESULTS_BYTES * 3 / 4, "{bytes}");
-        assert_eq!((report.summary.fail, report.left_out()), (100, 100 - report.results.len()));
+        assert_eq!((report.summary.fail, report.count_omitted_results()), (100, 100 - report.results.len()));
         assert!(report.results[0].message.ends_with("x…"));
     }
 
     #[test]
     fn maps_findings_to_fail_warn_or_error() {
         let results = |rule, severity| {
-            let report = ObjectReport::new(
+            let report = PolicyReportObject::new(
                 &cart_workload(),
                 "a",
                 "baseline",

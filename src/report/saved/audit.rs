@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::diagnosis::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
-use crate::report::triage::{Growth, Incident, NextStep, Risk, limit_of, list_asked};
+use crate::report::triage::{
+    AuditNextStep, DataGrowthOutlook, Incident, WorkloadRisk, find_server_memory_limit,
+    list_servers_reporting_maxmemory,
+};
 
 /// The section `audit` in the JSON of a saved report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,7 +28,7 @@ pub(crate) struct SavedAudit {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::report) verdicts: Vec<Verdict>,
     pub(in crate::report) running_servers: Vec<RunningServer>,
-    pub(in crate::report) next_steps: Vec<NextStep>,
+    pub(in crate::report) next_steps: Vec<AuditNextStep>,
 }
 
 /// The risk that an audit assigns to a workload.
@@ -34,8 +37,8 @@ pub(crate) struct SavedAudit {
 pub(in crate::report) struct SavedRisk {
     pub(in crate::report) workload: ObjectRef,
     pub(in crate::report) component: Option<String>,
-    pub(in crate::report) risk: Risk,
-    pub(in crate::report) outgrows_memory: Outgrows,
+    pub(in crate::report) risk: WorkloadRisk,
+    pub(in crate::report) outgrows_memory: OutgrowsMemory,
     /// A sentence that describes the workload's memory problem; `None` if there is no such problem.
     pub(in crate::report) memory: Option<String>,
 }
@@ -44,7 +47,7 @@ pub(in crate::report) struct SavedRisk {
 /// known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(in crate::report) enum Outgrows {
+pub(in crate::report) enum OutgrowsMemory {
     Now,
     AfterRestart,
     NotKnownTo,
@@ -79,10 +82,10 @@ impl SavedAudit {
             running_servers: Vec::new(),
             next_steps: report.triage.as_ref()?.steps.clone(),
         };
-        for (reported, assessed) in report.assessed() {
+        for (reported, assessed) in report.list_workloads_with_risk() {
             let workload = &reported.workload;
             let component = reported.component.clone();
-            for server in list_asked(workload) {
+            for server in list_servers_reporting_maxmemory(workload) {
                 let info = &server.answers.info;
                 saved.running_servers.push(RunningServer {
                     workload: workload.object.clone(),
@@ -93,7 +96,7 @@ impl SavedAudit {
                     used_memory_peak: info.number("used_memory_peak"),
                     used_memory_rss: info.number("used_memory_rss"),
                     maxmemory: info.number("maxmemory"),
-                    limit: limit_of(workload, server),
+                    limit: find_server_memory_limit(workload, server),
                 });
             }
             saved.incidents.extend(assessed.incidents.iter().cloned());
@@ -103,11 +106,11 @@ impl SavedAudit {
                 component,
                 risk: assessed.risk,
                 outgrows_memory: match assessed.growth {
-                    Growth::Stops => Outgrows::NotKnownTo,
-                    Growth::StopsUntilRestart(_) => Outgrows::AfterRestart,
-                    _ => Outgrows::Now,
+                    DataGrowthOutlook::Bounded => OutgrowsMemory::NotKnownTo,
+                    DataGrowthOutlook::BoundedUntilRestart(_) => OutgrowsMemory::AfterRestart,
+                    _ => OutgrowsMemory::Now,
                 },
-                memory: Some(assessed.memory.clone()).filter(|memory| !memory.is_empty()),
+                memory: Some(assessed.memory_problem.clone()).filter(|memory| !memory.is_empty()),
             });
         }
         Some(saved)

@@ -6,13 +6,13 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::purpose::Purposes;
+use super::purpose::WorkloadPurposes;
 use super::sections::Sections;
 use super::{SavedFinding, SavedReport, SavedRollout, SavedSummary, SavedUnread, SavedWorkload};
 use crate::purpose::KnownPurpose;
 use crate::report::Repair;
-use crate::report::gate::Counting;
-use crate::report::numbered::number;
+use crate::report::gate::GateAdjustment;
+use crate::report::numbered::attach_positions;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -41,7 +41,7 @@ struct FindingEntry<'a> {
     #[serde(flatten)]
     finding: Cow<'a, SavedFinding>,
     #[serde(flatten)]
-    counting: Counting,
+    counting: GateAdjustment,
     #[serde(default, rename = "countedWith", skip_serializing_if = "Option::is_none")]
     counted_with: Option<usize>,
 }
@@ -59,12 +59,13 @@ impl Serialize for SavedReport {
         let mut purposes = self.purposes.clone();
         let mut workloads = Vec::with_capacity(self.workloads.len());
         for workload in &self.workloads {
-            workloads.push(WorkloadEntry { workload: Cow::Borrowed(workload), purpose: purposes.take(workload) });
+            workloads
+                .push(WorkloadEntry { workload: Cow::Borrowed(workload), purpose: purposes.take_purpose(workload) });
         }
         let mut findings = Vec::with_capacity(self.findings.len());
-        for finding in number(&self.findings, 0) {
+        for finding in attach_positions(&self.findings, 0) {
             let (counting, counted_with) =
-                (self.find_counting(&finding), self.counted_with.get(finding.position).copied().flatten());
+                (self.find_gate_adjustment(&finding), self.counted_with.get(finding.position).copied().flatten());
             findings.push(FindingEntry { finding: Cow::Borrowed(finding.item), counting, counted_with });
         }
         let file = ReportFile {
@@ -87,10 +88,10 @@ impl Serialize for SavedReport {
 impl<'de> Deserialize<'de> for SavedReport {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let file = ReportFile::deserialize(deserializer)?;
-        let mut purposes = Purposes::default();
+        let mut purposes = WorkloadPurposes::default();
         let mut workloads = Vec::with_capacity(file.workloads.len());
         for WorkloadEntry { workload, purpose } in file.workloads {
-            purposes.add(&workload, purpose);
+            purposes.add_purpose(&workload, purpose);
             workloads.push(workload.into_owned());
         }
         let (mut findings, mut countings, mut links) = (Vec::new(), Vec::new(), Vec::new());
@@ -114,7 +115,7 @@ impl<'de> Deserialize<'de> for SavedReport {
             repairs: file.repairs.into_owned(),
             sections: file.sections.into_owned(),
             purposes,
-            countings,
+            gate_adjustments: countings,
             counted_with: links,
             unsaved: Vec::new(),
         })

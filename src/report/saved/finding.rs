@@ -131,13 +131,13 @@ impl SavedFinding {
     /// Converts a finding into its saved form. `workload_location` is `None` unless the finding's workload is in a
     /// file.
     pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>) -> Self {
-        let judged = &checked.weighed.judged;
+        let judged = &checked.detailed.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&checked.related).map(|(related, spot)| SavedRelated {
             object: related.place.object.clone(),
             at: related.place.at.clone(),
             label: related.label.clone(),
-            file: spot.as_ref().map(file_name),
+            file: spot.as_ref().map(file_path_of_location),
             line: spot.as_ref().map(|spot| spot.span.start.line),
             column: spot.as_ref().map(|spot| spot.span.start.column),
         });
@@ -149,12 +149,12 @@ impl SavedFinding {
             fingerprint: finding.fingerprint(),
             subject: finding.subject.clone(),
             workload: finding.workload.clone(),
-            workload_file: workload_location.map(file_name),
+            workload_file: workload_location.map(file_path_of_location),
             workload_line: workload_location.map(|spot| spot.span.start.line),
             object: finding.at.object.clone(),
             at: finding.at.at.clone(),
             inner: finding.at.line.map(|line| Inner { line, column: finding.at.column }),
-            file: spot.map(file_name),
+            file: spot.map(file_path_of_location),
             line: spot.map(|spot| spot.span.start.line),
             column: spot.map(|spot| spot.span.start.column),
             end_line: spot.map(|spot| spot.span.end.line),
@@ -208,16 +208,16 @@ impl SavedFinding {
             (None, Some(order)) => format!(" (accepted; number {order} in order, the safest first)"),
             (None, None) => String::new(),
         };
-        Some(format!("{}: {}{effect}{answer}", introduce_fix(fix.applicability, self.action), fix.description))
+        Some(format!("{}: {}{effect}{answer}", choose_fix_label(fix.applicability, self.action), fix.description))
     }
 
     /// Returns the finding's file; `None` for standard input and for an object in a cluster.
-    pub(in crate::report) fn real_file(&self) -> Option<&str> {
+    pub(in crate::report) fn file_on_disk(&self) -> Option<&str> {
         self.file.as_deref().filter(|file| *file != "<stdin>")
     }
 
     /// Formats the workload's name with its file, since several folders may define workloads with the same name.
-    pub(in crate::report) fn workload_with_file(&self) -> String {
+    pub(in crate::report) fn format_workload_with_file(&self) -> String {
         self.workload_file
             .as_ref()
             .map_or_else(|| self.workload.to_string(), |file| format!("{} ({file})", self.workload))
@@ -227,7 +227,7 @@ impl SavedFinding {
     /// require a path.
     #[must_use]
     pub fn path(&self) -> String {
-        self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
+        self.file.clone().unwrap_or_else(|| build_synthetic_path(&self.object))
     }
 
     /// Formats the finding's location, such as `redis.yaml:12:5`. Without a file, returns the object and the JSON
@@ -247,12 +247,12 @@ impl SavedFinding {
 
 impl SavedRelated {
     /// Returns the file of the related place, or `namespace/kind/name` for an object in a cluster.
-    pub(in crate::report) fn path(&self) -> String {
-        self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
+    pub(in crate::report) fn file_or_synthetic_path(&self) -> String {
+        self.file.clone().unwrap_or_else(|| build_synthetic_path(&self.object))
     }
 }
 
-fn path_of_object(ObjectRef { namespace, kind, name, .. }: &ObjectRef) -> String {
+fn build_synthetic_path(ObjectRef { namespace, kind, name, .. }: &ObjectRef) -> String {
     format!("{namespace}/{kind}/{name}").trim_start_matches('/').to_owned()
 }
 
@@ -261,7 +261,7 @@ impl SavedFix {
     /// environment variable that contains one, all patches and edits are omitted: applying a redacted patch would do
     /// harm.
     fn new(fix: &Fix, checked: &CheckedFinding) -> Self {
-        let patches = json!(checked.weighed.judged.patches);
+        let patches = json!(checked.detailed.judged.patches);
         let has_no_secret = *Redacted::object(&patches).value() == patches;
         Self {
             applicability: fix.applicability,
@@ -279,7 +279,7 @@ impl SavedEdit {
     fn new(edit: &TextEdit) -> Self {
         let span = edit.location.span;
         Self {
-            file: file_name(&edit.location),
+            file: file_path_of_location(&edit.location),
             line: span.start.line,
             column: span.start.column,
             end_column: span.end.column,
@@ -290,7 +290,7 @@ impl SavedEdit {
 
 /// Returns the label before a fix's description, such as `fix (safe)`. A safe fix gets that label only if the webhook
 /// applies it.
-pub(crate) fn introduce_fix(applicability: Applicability, action: Action) -> &'static str {
+pub(crate) fn choose_fix_label(applicability: Applicability, action: Action) -> &'static str {
     match applicability {
         Applicability::Safe if action == Action::Mutate => "fix (safe)",
         Applicability::Unsafe => "fix (unsafe)",
@@ -298,6 +298,6 @@ pub(crate) fn introduce_fix(applicability: Applicability, action: Action) -> &'s
     }
 }
 
-fn file_name(spot: &Location) -> String {
+fn file_path_of_location(spot: &Location) -> String {
     spot.file.to_string()
 }

@@ -74,9 +74,10 @@ pub enum Headroom {
 impl SavedServer {
     /// Builds the entry from the declared configuration, or from the worst running instance if servers were queried.
     pub(super) fn new(workload: &Workload, server: &Container, writes: Writes) -> Self {
-        let declared = Self::declared(workload, server, writes);
+        let declared = Self::from_declared_config(workload, server, writes);
         let instances = workload.live.iter().filter(|live| live.container == server.name);
-        let running = instances.filter_map(|live| declared.as_it_runs(workload, server, live, writes));
+        let running =
+            instances.filter_map(|live| declared.with_live_limit_and_maxmemory(workload, server, live, writes));
         let worst = running.min_by_key(|running| (running.headroom(), running.limit_bytes));
         // A value that was set on a running server is lost at its next start, so a safe running value never hides a
         // declared value that gets the server killed.
@@ -85,7 +86,13 @@ impl SavedServer {
 
     /// Returns a copy with the limit and the maxmemory of the running server `live`; `None` if that server did not
     /// report its maxmemory.
-    fn as_it_runs(&self, workload: &Workload, server: &Container, live: &LiveServer, writes: Writes) -> Option<Self> {
+    fn with_live_limit_and_maxmemory(
+        &self,
+        workload: &Workload,
+        server: &Container,
+        live: &LiveServer,
+        writes: Writes,
+    ) -> Option<Self> {
         let live_maxmemory = live.answers.info.number("maxmemory")?;
         let bytes = Some(live_maxmemory).filter(|bytes| *bytes > 0);
         let limit_bytes = live.limit_bytes.or(self.limit_bytes);
@@ -101,7 +108,7 @@ impl SavedServer {
         })
     }
 
-    fn declared(workload: &Workload, server: &Container, writes: Writes) -> Self {
+    fn from_declared_config(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let memory = &server.memory;
         let maxmemory = server.config.as_ref().map_or(&Fact::Unset, |config| &config.maxmemory);
         let bytes = maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);

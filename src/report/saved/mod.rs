@@ -22,26 +22,26 @@ use std::collections::{BTreeMap, HashMap};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::audit::{Outgrows, RunningServer, SavedRisk};
-pub(crate) use self::finding::introduce_fix;
+pub(super) use self::audit::{OutgrowsMemory, RunningServer, SavedRisk};
+pub(crate) use self::finding::choose_fix_label;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
-pub(crate) use self::gap::BASELINE;
+pub(crate) use self::gap::SUPPRESSED_BY_BASELINE;
 pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
-pub(crate) use self::narrow::Selection;
+pub(crate) use self::narrow::WorkloadSelection;
 pub use self::read::ReadError;
 pub(crate) use self::rollout::SavedNamespace;
 pub use self::rollout::SavedRollout;
 pub(crate) use self::snapshot::SavedSnapshot;
 pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
-pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
+pub(crate) use self::unread::{UNREAD_REDIS, describe_unreadable_redis_inputs};
 pub use self::workload::SavedWorkload;
 
-use self::finding_list::{UnsavedFacts, list_findings};
-use self::purpose::Purposes;
+use self::finding_list::{UnsavedFacts, list_saved_findings_fatal_first};
+use self::purpose::WorkloadPurposes;
 use self::sections::Sections;
-use super::gate::{Counting, Gate};
-use super::numbered::{Numbered, number};
+use super::gate::{Gate, GateAdjustment};
+use super::numbered::{Numbered, attach_positions};
 use super::triage::Incident;
 use super::{Repair, RunReport};
 use crate::engine::MessageWithAssumptions;
@@ -75,10 +75,10 @@ pub struct SavedReport {
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub repairs: Vec<Repair>,
     pub(crate) sections: Sections,
-    pub(super) purposes: Purposes,
+    pub(super) purposes: WorkloadPurposes,
     /// For each finding, the adjustments that decide whether it fails a run. They are stored here because the public
     /// [`SavedFinding`] can't gain a field.
-    pub(super) countings: Vec<Counting>,
+    pub(super) gate_adjustments: Vec<GateAdjustment>,
     /// For each finding, the position of another finding with which it counts as one in the printed totals. The vector
     /// may be empty.
     pub(super) counted_with: Vec<Option<usize>>,
@@ -112,7 +112,7 @@ pub struct SavedSummary {
 impl SavedSummary {
     /// Formats the nonzero counts that belong to no severity, such as `2 suppressed`. `unknown_fact_count` is the
     /// number of unknown facts without their repeats.
-    pub(crate) fn others(&self, unknown_fact_count: usize) -> Vec<String> {
+    pub(crate) fn format_unknown_suppressed_and_skipped_counts(&self, unknown_fact_count: usize) -> Vec<String> {
         let counts = [
             (unknown_fact_count, "unknown"),
             (self.suppressed, "suppressed"),
@@ -133,7 +133,7 @@ pub struct WorkloadFindings<'a> {
 }
 
 /// The findings of a report, grouped by workload. Each finding has its position in the report.
-pub(super) struct FindingGroups<'a> {
+pub(super) struct FindingsByWorkload<'a> {
     pub(super) workloads: Vec<(&'a SavedWorkload, Vec<Numbered<'a, SavedFinding>>)>,
     /// The findings that belong to no workload, such as the findings on exceptions.
     pub(super) others: Vec<Numbered<'a, SavedFinding>>,
@@ -154,13 +154,13 @@ pub struct BySeverity {
 
 impl SavedReport {
     /// Converts the report of a run into its saved form, with `time` as the time of its creation.
-    pub(crate) fn of_run(report: &RunReport, time: Timestamp) -> Self {
-        let (mut findings, unsaved, countings) = list_findings(report);
-        number_repairs(&mut findings, &report.repairs);
+    pub(crate) fn from_run_report(report: &RunReport, time: Timestamp) -> Self {
+        let (mut findings, unsaved, countings) = list_saved_findings_fatal_first(report);
+        assign_repair_order_to_fixes(&mut findings, &report.repairs);
         let workloads: Vec<SavedWorkload> = report.workloads.iter().map(SavedWorkload::new).collect();
-        let mut purposes = Purposes::default();
+        let mut purposes = WorkloadPurposes::default();
         for (saved, checked) in workloads.iter().zip(&report.workloads) {
-            purposes.add(saved, checked.purpose.clone());
+            purposes.add_purpose(saved, checked.purpose.clone());
         }
         let sections = Sections::new(report, &workloads);
         let mut saved = Self {
@@ -171,48 +171,54 @@ impl SavedReport {
                 objects: report.objects,
                 not_judged: report.passed_over,
                 unreadable: report.unreadable.len(),
-                ..SavedSummary::of_findings(&findings)
+                ..SavedSummary::from_findings(&findings)
             },
             findings,
             workloads,
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
             not_judged: report.unjudged.iter().map(|input| SavedUnread::new(&input.diagnostic)).collect(),
-            rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list(report)) },
+            rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list_from_report(report)) },
             repairs: report.repairs.clone(),
             sections,
             purposes,
-            countings,
+            gate_adjustments: countings,
             counted_with: Vec::new(),
             unsaved,
         };
-        saved.link_findings(report);
+        saved.link_findings_with_same_cause(report);
         saved
     }
 
-    pub(super) fn find_counting(&self, finding: &Numbered<SavedFinding>) -> Counting {
-        self.countings.get(finding.position).copied().unwrap_or_default()
+    pub(super) fn find_gate_adjustment(&self, finding: &Numbered<SavedFinding>) -> GateAdjustment {
+        self.gate_adjustments.get(finding.position).copied().unwrap_or_default()
     }
 
     /// Returns true if `finding`, which must not be suppressed, fails a run under `gate`.
-    pub(super) fn fails(&self, finding: &Numbered<SavedFinding>, gate: Gate) -> bool {
-        self.find_counting(finding).fails(gate, finding.severity, finding.action)
+    pub(super) fn finding_fails_run(&self, finding: &Numbered<SavedFinding>, gate: Gate) -> bool {
+        self.find_gate_adjustment(finding).fails_run(gate, finding.severity, finding.action)
     }
 
-    pub(super) fn find_assumed(&self, finding: &Numbered<SavedFinding>) -> Option<&MessageWithAssumptions> {
+    pub(super) fn find_message_with_assumptions(
+        &self,
+        finding: &Numbered<SavedFinding>,
+    ) -> Option<&MessageWithAssumptions> {
         self.unsaved.get(finding.position)?.assumed.as_ref()
     }
 
     /// Builds a report from findings and workloads that are already in saved form. `object_count` is the number of
     /// objects that were read.
-    pub(super) fn of_findings(
+    pub(super) fn from_findings(
         findings: Vec<SavedFinding>,
         workloads: Vec<SavedWorkload>,
         object_count: usize,
         time: Timestamp,
     ) -> Self {
-        let summary =
-            SavedSummary { workloads: workloads.len(), objects: object_count, ..SavedSummary::of_findings(&findings) };
+        let summary = SavedSummary {
+            workloads: workloads.len(),
+            objects: object_count,
+            ..SavedSummary::from_findings(&findings)
+        };
         let time = Timestamp::from_second(time.as_second()).unwrap_or(time);
         Self {
             version: VERSION,
@@ -226,8 +232,8 @@ impl SavedReport {
             rollouts: None,
             repairs: Vec::new(),
             sections: Sections::default(),
-            purposes: Purposes::default(),
-            countings: Vec::new(),
+            purposes: WorkloadPurposes::default(),
+            gate_adjustments: Vec::new(),
             counted_with: Vec::new(),
             unsaved: Vec::new(),
         }
@@ -237,7 +243,7 @@ impl SavedReport {
     /// findings on exceptions.
     #[must_use]
     pub fn by_workload(&self) -> (Vec<WorkloadFindings<'_>>, Vec<&SavedFinding>) {
-        let groups = self.group_findings();
+        let groups = self.group_findings_by_workload();
         let mut workloads = Vec::with_capacity(groups.workloads.len());
         for (workload, findings) in groups.workloads {
             workloads
@@ -246,18 +252,18 @@ impl SavedReport {
         (workloads, groups.others.iter().map(|finding| finding.item).collect())
     }
 
-    pub(super) fn group_findings(&self) -> FindingGroups<'_> {
+    pub(super) fn group_findings_by_workload(&self) -> FindingsByWorkload<'_> {
         let mut indices = HashMap::with_capacity(self.workloads.len());
         let mut workloads = Vec::with_capacity(self.workloads.len());
         for (index, workload) in self.workloads.iter().enumerate() {
             let key = (&workload.object, workload.file.as_deref(), workload.line);
-            indices.insert((key, workload.component()), index);
+            indices.insert((key, workload.component_name()), index);
             // A finding on an operator's resource as a whole is listed under the resource's first component.
             indices.entry((key, None)).or_insert(index);
             workloads.push((workload, Vec::new()));
         }
         let mut others = Vec::new();
-        for numbered in number(&self.findings, 0) {
+        for numbered in attach_positions(&self.findings, 0) {
             let finding = numbered.item;
             let key = (&finding.workload, finding.workload_file.as_deref(), finding.workload_line);
             // A finding on an exception refers to a workload, but the exception is defined elsewhere, so it goes to
@@ -270,12 +276,16 @@ impl SavedReport {
                 None => others.push(numbered),
             }
         }
-        FindingGroups { workloads, others }
+        FindingsByWorkload { workloads, others }
     }
 
     /// Returns the value of the label `label_key` on a workload, or else on its Namespace; empty if neither has the
     /// label.
-    pub(super) fn find_label<'a>(&'a self, workload: &'a SavedWorkload, label_key: &str) -> &'a str {
+    pub(super) fn find_workload_or_namespace_label<'a>(
+        &'a self,
+        workload: &'a SavedWorkload,
+        label_key: &str,
+    ) -> &'a str {
         workload
             .labels
             .get(label_key)
@@ -292,16 +302,16 @@ impl SavedReport {
 
     /// Lists, for each finding in order, the value of the label `label_key` on its workload or Namespace. A finding on
     /// an exception uses the workload that the exception covers.
-    pub(super) fn label_findings(&self, label_key: &str) -> Vec<&str> {
-        let groups = self.group_findings();
+    pub(super) fn list_label_value_of_each_finding(&self, label_key: &str) -> Vec<&str> {
+        let groups = self.group_findings_by_workload();
         let mut labels = BTreeMap::new();
         for (workload, findings) in groups.workloads {
-            let label = self.find_label(workload, label_key);
+            let label = self.find_workload_or_namespace_label(workload, label_key);
             labels.extend(findings.iter().map(|finding| (finding.position, label)));
         }
         for finding in groups.others {
             let label = match self.workloads.iter().find(|workload| workload.object == finding.workload) {
-                Some(workload) => self.find_label(workload, label_key),
+                Some(workload) => self.find_workload_or_namespace_label(workload, label_key),
                 None => self.find_namespace_label(&finding.workload.namespace, label_key),
             };
             labels.insert(finding.position, label);
@@ -314,25 +324,25 @@ impl SavedReport {
     }
 
     /// Returns the rules that `audit --rule` selected.
-    pub(super) fn chosen_rules(&self) -> &[String] {
+    pub(super) fn rules_selected_for_audit(&self) -> &[String] {
         self.sections.audit.as_ref().map_or(&[], |audit| &audit.rules)
     }
 
     /// Lists the current incidents of an audit as notes, which output formats show beside the findings.
-    pub(crate) fn incident_notes(&self) -> Vec<SavedUnread> {
+    pub(crate) fn list_incidents_as_notes(&self) -> Vec<SavedUnread> {
         let mut notes = Vec::new();
         for incident in self.current_incidents() {
             notes.push(SavedUnread {
                 file: None,
                 line: None,
-                why: format!("{}: {}", incident.workload, incident.describe()),
+                why: format!("{}: {}", incident.workload, incident.message_with_explanation()),
             });
         }
         notes
     }
 
     /// Splits the unreadable inputs into those that may contain Redis and the rest.
-    pub(crate) fn split_unread(&self) -> (&[SavedUnread], &[SavedUnread]) {
+    pub(crate) fn split_unreadable_into_redis_and_other(&self) -> (&[SavedUnread], &[SavedUnread]) {
         self.unread.split_at(self.unread_redis.min(self.unread.len()))
     }
 
@@ -343,7 +353,7 @@ impl SavedReport {
 }
 
 /// Sets `order` on each accepted fix to its rank among the accepted `repairs`, counted from 1.
-fn number_repairs(findings: &mut [SavedFinding], repairs: &[Repair]) {
+fn assign_repair_order_to_fixes(findings: &mut [SavedFinding], repairs: &[Repair]) {
     let accepted = repairs.iter().filter(|repair| repair.refused.is_none());
     let numbered =
         accepted.zip(1..).map(|(repair, order)| ((&*repair.rule, &repair.workload, &*repair.subject), order));
@@ -357,7 +367,7 @@ fn number_repairs(findings: &mut [SavedFinding], repairs: &[Repair]) {
 }
 
 impl SavedSummary {
-    fn of_findings(findings: &[SavedFinding]) -> Self {
+    fn from_findings(findings: &[SavedFinding]) -> Self {
         let mut summary = Self::default();
         for finding in findings {
             if !finding.counts() {

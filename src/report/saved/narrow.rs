@@ -8,19 +8,19 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::Labels;
 
 /// The conditions that a workload must meet to stay in a filtered report.
-pub(crate) struct Selection<'a> {
+pub(crate) struct WorkloadSelection<'a> {
     /// The namespaces to keep; empty to keep all namespaces.
     pub(crate) namespaces: &'a [String],
     /// The predicate on a workload's labels, which are merged over the labels of its Namespace.
-    pub(crate) has_labels: &'a dyn Fn(&Labels) -> bool,
+    pub(crate) matches_labels: &'a dyn Fn(&Labels) -> bool,
     /// The namespace and label conditions as human-readable text.
-    pub(crate) words: Vec<String>,
+    pub(crate) descriptions: Vec<String>,
 }
 
-impl Selection<'_> {
+impl WorkloadSelection<'_> {
     /// Removes the unselected workloads from `reports`, which come oldest first. A workload's newest labels decide for
     /// all reports, so that its findings do not look new when it moves to another team.
-    pub(crate) fn narrow(&self, reports: &mut [SavedReport]) {
+    pub(crate) fn filter_reports(&self, reports: &mut [SavedReport]) {
         let mut namespaces = BTreeMap::new();
         for report in &*reports {
             namespaces.extend(report.sections.namespace_labels.clone());
@@ -29,29 +29,30 @@ impl Selection<'_> {
         for report in reports.iter_mut().rev() {
             let mut selected = Vec::with_capacity(report.workloads.len());
             for workload in &report.workloads {
-                let later_decision = decisions.get(&identify(workload)).copied();
+                let later_decision = decisions.get(&workload_title_and_file(workload)).copied();
                 selected.push(
-                    later_decision.unwrap_or_else(|| self.matches(&namespaces, &workload.object, &workload.labels)),
+                    later_decision
+                        .unwrap_or_else(|| self.matches_workload(&namespaces, &workload.object, &workload.labels)),
                 );
             }
             let mut objects: HashMap<ObjectRef, bool> = HashMap::new();
             for (workload, is_selected) in report.workloads.iter().zip(&selected) {
-                decisions.insert(identify(workload), *is_selected);
+                decisions.insert(workload_title_and_file(workload), *is_selected);
                 *objects.entry(workload.object.clone()).or_default() |= is_selected;
             }
             // An exception or a change may name a workload that is gone.
             let should_keep = |object: &ObjectRef| match objects.get(object) {
                 Some(is_selected) => *is_selected,
-                None => self.matches(&namespaces, object, &Labels::new()),
+                None => self.matches_workload(&namespaces, object, &Labels::new()),
             };
-            report.keep_findings(&selected, &should_keep);
-            report.keep_workloads(&selected);
-            report.keep_sections(&should_keep);
-            report.sections.selection.extend(self.words.iter().cloned());
+            report.retain_selected_findings(&selected, &should_keep);
+            report.retain_selected_workloads(&selected);
+            report.retain_selected_section_entries(&should_keep);
+            report.sections.selection.extend(self.descriptions.iter().cloned());
         }
     }
 
-    fn matches(
+    fn matches_workload(
         &self,
         namespace_labels: &BTreeMap<String, Labels>,
         object: &ObjectRef,
@@ -59,19 +60,19 @@ impl Selection<'_> {
     ) -> bool {
         let mut labels = namespace_labels.get(&object.namespace).cloned().unwrap_or_default();
         labels.extend(workload_labels.clone());
-        (self.namespaces.is_empty() || self.namespaces.contains(&object.namespace)) && (self.has_labels)(&labels)
+        (self.namespaces.is_empty() || self.namespaces.contains(&object.namespace)) && (self.matches_labels)(&labels)
     }
 }
 
 /// Returns the key that identifies a workload across reports: its title and its file.
-fn identify(workload: &SavedWorkload) -> (String, Option<String>) {
-    (workload.title(), workload.file.clone())
+fn workload_title_and_file(workload: &SavedWorkload) -> (String, Option<String>) {
+    (workload.display_name(), workload.file.clone())
 }
 
 impl SavedReport {
     /// Removes the findings of unselected workloads. `selected` has one flag for each workload of the report.
-    fn keep_findings(&mut self, selected: &[bool], should_keep: &dyn Fn(&ObjectRef) -> bool) {
-        let groups = self.group_findings();
+    fn retain_selected_findings(&mut self, selected: &[bool], should_keep: &dyn Fn(&ObjectRef) -> bool) {
+        let groups = self.group_findings_by_workload();
         let mut kept = groups.others;
         kept.retain(|finding| should_keep(&finding.workload));
         for ((_, findings), is_selected) in groups.workloads.into_iter().zip(selected) {
@@ -80,15 +81,16 @@ impl SavedReport {
             }
         }
         kept.sort_by_key(|finding| finding.position);
-        let countings = kept.iter().map(|finding| self.find_counting(finding)).collect();
-        let links = self.narrow_links(&kept.iter().map(|finding| finding.position).collect::<Vec<_>>());
+        let countings = kept.iter().map(|finding| self.find_gate_adjustment(finding)).collect();
+        let links = self
+            .reindex_cause_links_for_kept_findings(&kept.iter().map(|finding| finding.position).collect::<Vec<_>>());
         self.findings = kept.iter().map(|finding| finding.item.clone()).collect();
-        self.countings = countings;
+        self.gate_adjustments = countings;
         self.counted_with = links;
         self.unsaved.clear();
 
         let SavedSummary { objects, not_judged, unreadable, .. } = self.summary;
-        self.summary = SavedSummary { objects, not_judged, unreadable, ..SavedSummary::of_findings(&self.findings) };
+        self.summary = SavedSummary { objects, not_judged, unreadable, ..SavedSummary::from_findings(&self.findings) };
         let fingerprints: HashSet<&String> = self.findings.iter().map(|finding| &finding.fingerprint).collect();
         self.sections.advisory.retain(|fingerprint| fingerprints.contains(fingerprint));
         if let Some(gaps) = &mut self.sections.gaps {
@@ -101,7 +103,7 @@ impl SavedReport {
         }
     }
 
-    fn keep_workloads(&mut self, selected: &[bool]) {
+    fn retain_selected_workloads(&mut self, selected: &[bool]) {
         let mut positions = HashMap::new();
         let mut split_namespaces = BTreeSet::new();
         for (position, workload) in std::mem::take(&mut self.workloads).into_iter().enumerate() {
@@ -129,7 +131,7 @@ impl SavedReport {
         }
     }
 
-    fn keep_sections(&mut self, should_keep: &dyn Fn(&ObjectRef) -> bool) {
+    fn retain_selected_section_entries(&mut self, should_keep: &dyn Fn(&ObjectRef) -> bool) {
         let namespaces: BTreeSet<&String> = self.workloads.iter().map(|workload| &workload.object.namespace).collect();
         if let Some(rollouts) = &mut self.rollouts {
             rollouts.retain(|rollout| should_keep(&rollout.workload));
@@ -152,16 +154,20 @@ impl SavedReport {
             comparison.changes.retain(|change| should_keep(&change.workload));
         }
         if let Some(audit) = &mut sections.audit {
-            keep_audited(audit, &self.workloads, should_keep);
+            retain_selected_audit_entries(audit, &self.workloads, should_keep);
         }
     }
 }
 
-fn keep_audited(audit: &mut SavedAudit, workloads: &[SavedWorkload], should_keep: &dyn Fn(&ObjectRef) -> bool) {
+fn retain_selected_audit_entries(
+    audit: &mut SavedAudit,
+    workloads: &[SavedWorkload],
+    should_keep: &dyn Fn(&ObjectRef) -> bool,
+) {
     audit.risks.retain(|risk| should_keep(&risk.workload));
     audit.incidents.retain(|incident| should_keep(&incident.workload));
     audit.running_servers.retain(|server| should_keep(&server.workload));
-    audit.verdicts.retain(|verdict| workloads.iter().any(|workload| workload.runs_as(&verdict.workload)));
+    audit.verdicts.retain(|verdict| workloads.iter().any(|workload| workload.is_deployed_as(&verdict.workload)));
     // A next step that also covers removed workloads is dropped, since its command would act on them too.
     audit.next_steps.retain(|step| step.workloads.iter().all(should_keep));
 }

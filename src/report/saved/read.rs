@@ -5,24 +5,24 @@ use serde::de::{Error as _, IgnoredAny};
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::undated::add_missing_fields;
+use super::undated::add_fields_missing_in_first_release;
 use super::{SavedReport, VERSION};
 use crate::yaml::decode;
 
-const NO_REPORT: &str = "is not a report of `plimsoll check` or `plimsoll audit` with `-o json`";
+const NOT_A_REPORT_MESSAGE: &str = "is not a report of `plimsoll check` or `plimsoll audit` with `-o json`";
 
 /// The error for a text that is not a saved report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The text is not a report, or is truncated.
-    #[error("{}", explain(.0))]
+    #[error("{}", describe_json_error(.0))]
     Other(#[from] serde_json::Error),
     /// The report has a format version that this program can't read.
     #[error("has version {0} of the format; this Plimsoll reads version {VERSION}")]
     Version(u32),
 }
 
-fn explain(error: &serde_json::Error) -> String {
+fn describe_json_error(error: &serde_json::Error) -> String {
     let message = error.to_string();
     let cause = message.rsplit_once(" at line ").map_or(message.as_str(), |(cause, _)| cause);
     // Quoted values are removed from the error, since a file that is not a report may contain secrets.
@@ -37,15 +37,15 @@ fn explain(error: &serde_json::Error) -> String {
         Category::Syntax if cause == "trailing characters" => {
             format!("has more text after its JSON, at {place}; save one report a file, without standard error")
         }
-        Category::Syntax => format!("{NO_REPORT}: invalid JSON at {place}: {cause}"),
-        Category::Data | Category::Io if error.line() == 0 => format!("{NO_REPORT}: {cause}"),
-        Category::Data | Category::Io => format!("{NO_REPORT}: {cause} at {place}"),
+        Category::Syntax => format!("{NOT_A_REPORT_MESSAGE}: invalid JSON at {place}: {cause}"),
+        Category::Data | Category::Io if error.line() == 0 => format!("{NOT_A_REPORT_MESSAGE}: {cause}"),
+        Category::Data | Category::Io => format!("{NOT_A_REPORT_MESSAGE}: {cause} at {place}"),
     }
 }
 
 #[derive(Deserialize)]
 #[serde(expecting = "an object")]
-struct Versioned {
+struct VersionHeader {
     version: u32,
     time: Option<IgnoredAny>,
 }
@@ -58,22 +58,22 @@ impl SavedReport {
     pub fn read(text: &[u8]) -> Result<Self, ReadError> {
         // PowerShell saves redirected output as UTF-16, or with a byte order mark, so other text is decoded first.
         if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
-            return Self::read_utf8(text);
+            return Self::parse_utf8_json(text);
         }
         let (text, _) = decode(text.to_vec()).map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
-        Self::read_utf8(text.as_bytes())
+        Self::parse_utf8_json(text.as_bytes())
     }
 
-    fn read_utf8(text: &[u8]) -> Result<Self, ReadError> {
+    fn parse_utf8_json(text: &[u8]) -> Result<Self, ReadError> {
         // The version is parsed first, since no other field can be trusted in a report of another version.
         match serde_json::from_slice(text)? {
-            Versioned { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),
-            Versioned { version: VERSION, time: None } => {
+            VersionHeader { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),
+            VersionHeader { version: VERSION, time: None } => {
                 let mut report = serde_json::from_slice(text)?;
-                add_missing_fields(&mut report);
+                add_fields_missing_in_first_release(&mut report);
                 Ok(serde_json::from_value(Value::Object(report))?)
             }
-            Versioned { version, .. } => Err(ReadError::Version(version)),
+            VersionHeader { version, .. } => Err(ReadError::Version(version)),
         }
     }
 }

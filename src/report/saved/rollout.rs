@@ -72,7 +72,7 @@ pub(crate) struct SavedQuota {
 }
 
 impl SavedRollout {
-    pub(super) fn list(report: &RunReport) -> Vec<Self> {
+    pub(super) fn list_from_report(report: &RunReport) -> Vec<Self> {
         let mut saved = Vec::with_capacity(report.rollouts.len());
         for rollout in &report.rollouts {
             let is_changed =

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::audit::SavedAudit;
-use super::finding_list::list_advisory;
-use super::gap::{SavedGap, list_gaps};
+use super::finding_list::list_advisory_fingerprints;
+use super::gap::{SavedGap, list_distances_from_allowed_values};
 use super::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace, SavedSideEffects};
-use super::snapshot::{SavedSnapshot, list_snapshots};
+use super::snapshot::{SavedSnapshot, list_safe_snapshot_write_rates};
 use super::workload::SavedWorkload;
 use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
@@ -16,7 +16,7 @@ use crate::kubernetes::capacity::NodeMemory;
 use crate::policy::Labels;
 use crate::report::RunReport;
 use crate::report::changes::Comparison;
-use crate::report::refusals::Refusal;
+use crate::report::refusals::DeniedCreation;
 use crate::report::settings::{RunSettings, SavedGate};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -39,7 +39,7 @@ pub(crate) struct Sections {
     /// For a cluster, the workloads that the webhook would refuse if they were created again; `None` in reports up to
     /// 0.5.0.
     #[serde(default, rename = "refusedIfCreated", skip_serializing_if = "Option::is_none")]
-    pub(crate) refusals: Option<Vec<Refusal>>,
+    pub(crate) refusals: Option<Vec<DeniedCreation>>,
     /// For a cluster, the memory of its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) nodes: Option<NodeMemory>,
@@ -99,11 +99,11 @@ impl Sections {
             excluded_namespaces: excluded
                 .map(|(namespace, why)| SavedExclusion { namespace, why: why.to_owned() })
                 .collect(),
-            gaps: Some(list_gaps(report)),
-            advisory: list_advisory(report),
+            gaps: Some(list_distances_from_allowed_values(report)),
+            advisory: list_advisory_fingerprints(report),
             namespace_labels: list_namespace_labels(report),
             selection: report.selection.clone(),
-            snapshots: list_snapshots(report, workloads),
+            snapshots: list_safe_snapshot_write_rates(report, workloads),
         }
     }
 }

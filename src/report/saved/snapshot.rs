@@ -19,7 +19,10 @@ pub(crate) struct SavedSnapshot {
 
 /// Lists each server's highest safe write rate during a snapshot. `saved_workloads` are the workloads of `report`, in
 /// the same order.
-pub(super) fn list_snapshots(report: &RunReport, saved_workloads: &[SavedWorkload]) -> Vec<SavedSnapshot> {
+pub(super) fn list_safe_snapshot_write_rates(
+    report: &RunReport,
+    saved_workloads: &[SavedWorkload],
+) -> Vec<SavedSnapshot> {
     let mut snapshots = Vec::new();
     for (index, (checked, saved)) in report.workloads.iter().zip(saved_workloads).enumerate() {
         for (server, saved) in checked.workload.servers().zip(&saved.servers) {

@@ -13,7 +13,7 @@ pub(crate) fn format_time(time: Timestamp, strftime_format: &str) -> String {
 }
 
 /// Adds the fields that the first release did not write. Any other defect is left for the parser to report.
-pub(super) fn add_missing_fields(report: &mut Map<String, Value>) {
+pub(super) fn add_fields_missing_in_first_release(report: &mut Map<String, Value>) {
     let mut objects: Vec<Value> = Vec::new();
     for finding in report.get_mut("findings").and_then(Value::as_array_mut).into_iter().flatten() {
         let Some(finding) = finding.as_object_mut() else { continue };
@@ -26,7 +26,9 @@ pub(super) fn add_missing_fields(report: &mut Map<String, Value>) {
                 let object = finding.get("object").cloned().unwrap_or_default();
                 finding.insert("workload".to_owned(), object);
             }
-            Some(object) if !is_of_exception(finding) && !objects.contains(object) => objects.push(object.clone()),
+            Some(object) if !is_about_policy_exception(finding) && !objects.contains(object) => {
+                objects.push(object.clone())
+            }
             _ => {}
         }
     }
@@ -43,6 +45,6 @@ pub(super) fn add_missing_fields(report: &mut Map<String, Value>) {
     }
 }
 
-fn is_of_exception(finding: &Map<String, Value>) -> bool {
+fn is_about_policy_exception(finding: &Map<String, Value>) -> bool {
     finding.get("rule").and_then(Value::as_str).is_some_and(|rule| rule.starts_with("exception-"))
 }

@@ -8,7 +8,7 @@ use crate::yaml::Diagnostic;
 pub(crate) const UNREAD_REDIS: &str = "unreadable";
 
 /// Returns the summary's message that `input_count` inputs which may contain Redis were unreadable; `None` for zero.
-pub(crate) fn describe_unread_redis(input_count: usize) -> Option<String> {
+pub(crate) fn describe_unreadable_redis_inputs(input_count: usize) -> Option<String> {
     let inputs = if input_count == 1 { "input" } else { "inputs" };
     (input_count > 0).then(|| format!("{input_count} {inputs} that may hold Redis could not be read"))
 }

@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
-use crate::report::checked::format_title;
+use crate::report::checked::format_workload_title;
 use crate::rules::Writes;
 use crate::workload::ADDRESS_ONLY_KIND;
 
 /// The label that names the component which an operator creates. Only reports have this label; no object does.
-const COMPONENT: &str = "plimsoll.dev/component";
+const COMPONENT_LABEL: &str = "plimsoll.dev/component";
 
 /// The label that names a server other than Redis, such as Dragonfly. Only reports have this label.
-const OTHER_SERVER: &str = "plimsoll.dev/server";
+const OTHER_SERVER_LABEL: &str = "plimsoll.dev/server";
 
 /// A Redis workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -42,7 +42,7 @@ pub struct SavedWorkload {
 
 impl CheckedWorkload {
     /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
-    pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
+    pub(in crate::report) fn worst_memory_headroom(&self) -> Option<Headroom> {
         if self.workload.replicas.value() == Some(&0) {
             return None;
         }
@@ -52,31 +52,31 @@ impl CheckedWorkload {
 
 impl SavedWorkload {
     /// Returns the name of the component that the operator creates; `None` unless this is an operator's resource.
-    pub(in crate::report) fn component(&self) -> Option<&str> {
-        self.labels.get(COMPONENT).map(String::as_str)
+    pub(in crate::report) fn component_name(&self) -> Option<&str> {
+        self.labels.get(COMPONENT_LABEL).map(String::as_str)
     }
 
     /// Returns true if `object` is this workload, or is the component that an operator creates for it.
-    pub(in crate::report) fn runs_as(&self, object: &ObjectRef) -> bool {
-        match self.component() {
+    pub(in crate::report) fn is_deployed_as(&self, object: &ObjectRef) -> bool {
+        match self.component_name() {
             Some(name) => name == object.name && self.object.namespace == object.namespace,
             None => self.object == *object,
         }
     }
 
-    pub(in crate::report) fn title(&self) -> String {
-        format_title(&self.object, self.component())
+    pub(in crate::report) fn display_name(&self) -> String {
+        format_workload_title(&self.object, self.component_name())
     }
 
     /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
-    pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
+    pub(in crate::report) fn worst_memory_headroom(&self) -> Option<Headroom> {
         if self.object.kind == ADDRESS_ONLY_KIND {
             return Some(Headroom::Unknown); // A server without a workload has no manifest, so its limit is unknown.
         }
         if self.replicas == Some(0) {
             return None;
         }
-        if self.labels.contains_key(OTHER_SERVER) {
+        if self.labels.contains_key(OTHER_SERVER_LABEL) {
             return Some(Headroom::Unknown); // Plimsoll models the peak memory only of Redis.
         }
         self.servers.iter().map(SavedServer::headroom).min()
@@ -85,9 +85,9 @@ impl SavedWorkload {
     pub(super) fn new(checked: &CheckedWorkload) -> Self {
         let workload = &checked.workload;
         let mut labels = checked.labels.clone();
-        labels.extend(checked.component.clone().map(|name| (COMPONENT.to_owned(), name)));
+        labels.extend(checked.component.clone().map(|name| (COMPONENT_LABEL.to_owned(), name)));
         if workload.is_dragonfly() {
-            labels.insert(OTHER_SERVER.to_owned(), workload.flavour.name().to_owned());
+            labels.insert(OTHER_SERVER_LABEL.to_owned(), workload.flavour.name().to_owned());
         }
         Self {
             object: workload.object.clone(),

@@ -8,21 +8,21 @@ use crate::report::triage::Incident;
 
 /// The risk, the incidents and the running servers that an audit recorded for one workload.
 #[derive(Clone)]
-pub(in crate::report) struct Audited<'a> {
+pub(in crate::report) struct WorkloadAuditResults<'a> {
     pub(in crate::report) risk: &'a SavedRisk,
     pub(in crate::report) incidents: Vec<&'a Incident>,
     pub(in crate::report) servers: Vec<&'a RunningServer>,
 }
 
 /// The audit results of all workloads, keyed by object and component.
-pub(super) struct AuditIndex<'a>(HashMap<(&'a ObjectRef, Option<&'a str>), Audited<'a>>);
+pub(super) struct AuditIndex<'a>(HashMap<(&'a ObjectRef, Option<&'a str>), WorkloadAuditResults<'a>>);
 
 impl<'a> AuditIndex<'a> {
     pub(super) fn new(report: &'a SavedReport) -> Self {
         let mut index = HashMap::new();
         let Some(audit) = &report.sections.audit else { return Self(index) };
         for risk in &audit.risks {
-            let audited = Audited { risk, incidents: Vec::new(), servers: Vec::new() };
+            let audited = WorkloadAuditResults { risk, incidents: Vec::new(), servers: Vec::new() };
             index.entry((&risk.workload, risk.component.as_deref())).or_insert(audited);
         }
         for incident in &audit.incidents {
@@ -38,7 +38,7 @@ impl<'a> AuditIndex<'a> {
         Self(index)
     }
 
-    pub(super) fn find(&self, workload: &'a SavedWorkload) -> Option<Audited<'a>> {
-        self.0.get(&(&workload.object, workload.component())).cloned()
+    pub(super) fn find_for_workload(&self, workload: &'a SavedWorkload) -> Option<WorkloadAuditResults<'a>> {
+        self.0.get(&(&workload.object, workload.component_name())).cloned()
     }
 }

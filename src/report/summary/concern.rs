@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::purpose::Purpose;
 use crate::report::settings::RunSettings;
-use crate::report::triage::{Assessed, Incident, Risk};
+use crate::report::triage::{Incident, RiskAssessment, WorkloadRisk};
 use crate::report::{CheckedWorkload, RunReport};
 use crate::rules::{self, Harm, Severity};
 
@@ -16,15 +16,15 @@ pub(in crate::report) enum Concern {
     Down,
     /// The workload's manifest has a fatal finding.
     CannotServe,
-    Open,
+    OpenToOutside,
     OutOfMemory,
     DataLoss,
     NoPassword,
 }
 
 /// The inputs, other than findings, that decide a workload's concerns. They come from a run or from a saved report.
-pub(in crate::report) struct Symptoms {
-    pub(in crate::report) risk: Risk,
+pub(in crate::report) struct WorkloadSymptoms {
+    pub(in crate::report) risk: WorkloadRisk,
     pub(in crate::report) purpose: Option<Purpose>,
     pub(in crate::report) is_down: bool,
     pub(in crate::report) runs_out_of_memory: bool,
@@ -32,7 +32,7 @@ pub(in crate::report) struct Symptoms {
 
 /// The number of workloads with each concern.
 #[derive(Debug, Clone)]
-pub(in crate::report) struct Totals {
+pub(in crate::report) struct ConcernTotals {
     pub(in crate::report) workloads: usize,
     /// The number of workloads by concern. A concern that the report can't detect, such as an outage in manifests, has
     /// no entry.
@@ -40,10 +40,10 @@ pub(in crate::report) struct Totals {
 }
 
 impl Concern {
-    pub(super) fn of_finding(rule: &str, severity: Severity) -> Option<Self> {
+    pub(super) fn for_finding(rule: &str, severity: Severity) -> Option<Self> {
         let traits = rules::entry(rule)?.traits;
         if traits.harm == Some(Harm::Intrusion) && severity == Severity::High {
-            return Some(Self::Open);
+            return Some(Self::OpenToOutside);
         }
         if traits.loses_data.is_some_and(|lowest| severity >= lowest) {
             return Some(Self::DataLoss);
@@ -52,10 +52,10 @@ impl Concern {
     }
 
     /// Returns the name of this concern in the links of the HTML report.
-    pub(in crate::report) fn name(self) -> &'static str {
+    pub(in crate::report) fn html_link_name(self) -> &'static str {
         match self {
             Self::Down | Self::CannotServe => "down",
-            Self::Open => "open",
+            Self::OpenToOutside => "open",
             Self::OutOfMemory => "memory",
             Self::DataLoss => "loss",
             Self::NoPassword => "password",
@@ -63,11 +63,11 @@ impl Concern {
     }
 
     /// Returns the phrase that follows the number of workloads with this concern, such as `can lose data`.
-    pub(in crate::report) fn words(self) -> &'static str {
+    pub(in crate::report) fn display_phrase(self) -> &'static str {
         match self {
             Self::Down => "down",
             Self::CannotServe => "would not serve",
-            Self::Open => "open to the outside",
+            Self::OpenToOutside => "open to the outside",
             Self::OutOfMemory => "will run out of memory",
             Self::DataLoss => "can lose data",
             Self::NoPassword => "without a password",
@@ -75,42 +75,48 @@ impl Concern {
     }
 }
 
-impl Symptoms {
+impl WorkloadSymptoms {
     /// Lists the concerns of a workload. `findings` has the rule id and the severity of each unsuppressed finding.
     pub(super) fn list_concerns<'a>(&self, findings: impl Iterator<Item = (&'a str, Severity)>) -> BTreeSet<Concern> {
-        if self.risk == Risk::Idle {
+        if self.risk == WorkloadRisk::Idle {
             return BTreeSet::new();
         }
         let mut concerns: BTreeSet<Concern> =
-            findings.filter_map(|(rule, severity)| Concern::of_finding(rule, severity)).collect();
+            findings.filter_map(|(rule, severity)| Concern::for_finding(rule, severity)).collect();
         if self.purpose == Some(Purpose::Cache) {
             concerns.remove(&Concern::DataLoss);
         }
         concerns.extend(self.is_down.then_some(Concern::Down));
         // The risk is checked too, since `--rule` may have filtered out the finding that the server is exposed.
-        concerns.extend((self.risk == Risk::Open).then_some(Concern::Open));
+        concerns.extend((self.risk == WorkloadRisk::Open).then_some(Concern::OpenToOutside));
         concerns.extend(self.runs_out_of_memory.then_some(Concern::OutOfMemory));
         concerns
     }
 }
 
 /// Lists the concerns of a workload directly from a run, so that the text output needs no memory for a saved report.
-pub(in crate::report) fn list_concerns(checked: &CheckedWorkload, assessment: &Assessed) -> BTreeSet<Concern> {
-    let symptoms = Symptoms {
+pub(in crate::report) fn list_workload_concerns(
+    checked: &CheckedWorkload,
+    assessment: &RiskAssessment,
+) -> BTreeSet<Concern> {
+    let symptoms = WorkloadSymptoms {
         risk: assessment.risk,
         purpose: checked.purpose.as_ref().map(|purpose| purpose.value),
         is_down: assessment.has_outage(checked),
-        runs_out_of_memory: assessment.growth.is_deadly()
+        runs_out_of_memory: assessment.growth.leads_to_oom_kill()
             || assessment.incidents.iter().any(Incident::is_current_oom_kill),
     };
-    let counted = checked.findings.iter().filter(|finding| finding.counts());
+    let counted = checked.findings.iter().filter(|finding| finding.is_unsuppressed());
     symptoms.list_concerns(counted.map(|finding| (finding.finding().rule.as_str(), finding.finding().severity)))
 }
 
 /// Lists warnings that the summary's totals may be too low, because of lenient settings or unknown facts.
-pub(in crate::report) fn list_caveats(settings: Option<&RunSettings>, unknown_fact_count: usize) -> Vec<&'static str> {
+pub(in crate::report) fn list_undercount_warnings(
+    settings: Option<&RunSettings>,
+    unknown_fact_count: usize,
+) -> Vec<&'static str> {
     let mut caveats = Vec::new();
-    if settings.is_some_and(RunSettings::misses_data_loss) {
+    if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
         caveats.push("These settings miss some servers that can lose data: add --profile resilient --ruleset latest.");
     }
     if unknown_fact_count > 0 {
@@ -119,36 +125,37 @@ pub(in crate::report) fn list_caveats(settings: Option<&RunSettings>, unknown_fa
     caveats
 }
 
-impl Totals {
+impl ConcernTotals {
     /// Returns totals of zero. `outage_concern` is `Down` for an audit, and `CannotServe` for manifests.
     pub(super) fn new(outage_concern: Concern) -> Self {
-        let concerns = [outage_concern, Concern::Open, Concern::OutOfMemory, Concern::DataLoss, Concern::NoPassword];
+        let concerns =
+            [outage_concern, Concern::OpenToOutside, Concern::OutOfMemory, Concern::DataLoss, Concern::NoPassword];
         Self { workloads: 0, counts: concerns.map(|concern| (concern, 0)).into() }
     }
 
-    pub(in crate::report) fn of_audit(report: &RunReport) -> Self {
+    pub(in crate::report) fn from_audit_report(report: &RunReport) -> Self {
         let mut totals = Self::new(Concern::Down);
-        for (checked, assessment) in report.assessed() {
-            totals.add(&list_concerns(checked, assessment));
+        for (checked, assessment) in report.list_workloads_with_risk() {
+            totals.add_workload(&list_workload_concerns(checked, assessment));
         }
         totals
     }
 
-    pub(super) fn add(&mut self, concerns: &BTreeSet<Concern>) {
+    pub(super) fn add_workload(&mut self, concerns: &BTreeSet<Concern>) {
         self.workloads += 1;
         for (concern, count) in &mut self.counts {
             *count += usize::from(concerns.contains(concern));
         }
     }
 
-    pub(in crate::report) fn count(&self, concern: Concern) -> usize {
+    pub(in crate::report) fn count_workloads_with(&self, concern: Concern) -> usize {
         self.counts.get(&concern).copied().unwrap_or(0)
     }
 
     /// Returns a line such as `1 down, 0 open to the outside, …`.
-    pub(in crate::report) fn describe(&self) -> String {
+    pub(in crate::report) fn describe_counts(&self) -> String {
         let parts: Vec<String> =
-            self.counts.iter().map(|(concern, count)| format!("{count} {}", concern.words())).collect();
+            self.counts.iter().map(|(concern, count)| format!("{count} {}", concern.display_phrase())).collect();
         parts.join(", ")
     }
 }
@@ -159,21 +166,21 @@ mod tests {
 
     #[test]
     fn counts_an_exposure_as_open_only_at_high_severity() {
-        assert_eq!(Concern::of_finding("exposed-outside", Severity::High), Some(Concern::Open));
-        assert_eq!(Concern::of_finding("exposed-outside", Severity::Medium), None);
-        assert_eq!(Concern::of_finding("dragonfly-auth-missing", Severity::High), Some(Concern::NoPassword));
-        assert_eq!(Concern::of_finding("custom/a/b", Severity::High), None);
+        assert_eq!(Concern::for_finding("exposed-outside", Severity::High), Some(Concern::OpenToOutside));
+        assert_eq!(Concern::for_finding("exposed-outside", Severity::Medium), None);
+        assert_eq!(Concern::for_finding("dragonfly-auth-missing", Severity::High), Some(Concern::NoPassword));
+        assert_eq!(Concern::for_finding("custom/a/b", Severity::High), None);
     }
 
     #[test]
     fn reports_no_data_loss_for_a_cache_or_an_idle_server() {
         for (risk, purpose, severity, loses) in [
-            (Risk::Endangered, None, Severity::High, true),
-            (Risk::Low, None, Severity::Low, false),
-            (Risk::Endangered, Some(Purpose::Cache), Severity::High, false),
-            (Risk::Idle, None, Severity::High, false),
+            (WorkloadRisk::Endangered, None, Severity::High, true),
+            (WorkloadRisk::Low, None, Severity::Low, false),
+            (WorkloadRisk::Endangered, Some(Purpose::Cache), Severity::High, false),
+            (WorkloadRisk::Idle, None, Severity::High, false),
         ] {
-            let symptoms = Symptoms { risk, purpose, is_down: false, runs_out_of_memory: false };
+            let symptoms = WorkloadSymptoms { risk, purpose, is_down: false, runs_out_of_memory: false };
             let concerns = symptoms.list_concerns([("storage-ephemeral", severity)].into_iter());
             assert_eq!(concerns.contains(&Concern::DataLoss), loses, "{risk:?} {purpose:?} {severity:?}");
         }
@@ -181,11 +188,11 @@ mod tests {
 
     #[test]
     fn counts_a_workload_under_each_of_its_concerns() {
-        let mut totals = Totals::new(Concern::Down);
-        totals.add(&[Concern::Down, Concern::NoPassword].into());
-        totals.add(&[Concern::NoPassword].into());
+        let mut totals = ConcernTotals::new(Concern::Down);
+        totals.add_workload(&[Concern::Down, Concern::NoPassword].into());
+        totals.add_workload(&[Concern::NoPassword].into());
         assert_eq!(
-            totals.describe(),
+            totals.describe_counts(),
             "1 down, 0 open to the outside, 0 will run out of memory, 0 can lose data, 2 without a password"
         );
     }

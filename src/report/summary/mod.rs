@@ -7,8 +7,8 @@ mod progress;
 mod standing;
 mod tasks;
 
-pub(super) use self::audited::Audited;
-pub(super) use self::concern::{Concern, Totals, list_caveats, list_concerns};
-pub(crate) use self::progress::Progress;
-pub(super) use self::standing::{Standing, count_totals, list_standings};
-pub(super) use self::tasks::{TaskSubject, choose_tasks};
+pub(super) use self::audited::WorkloadAuditResults;
+pub(super) use self::concern::{Concern, ConcernTotals, list_undercount_warnings, list_workload_concerns};
+pub(crate) use self::progress::ChangesSinceReport;
+pub(super) use self::standing::{WorkloadSummary, count_workloads_by_concern, summarise_workloads};
+pub(super) use self::tasks::{TaskSubject, choose_most_useful_tasks};

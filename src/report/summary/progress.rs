@@ -4,43 +4,45 @@ use std::collections::HashSet;
 
 use jiff::Timestamp;
 
-use super::concern::Totals;
-use super::standing::{Standing, count_totals, list_standings, name_some};
+use super::concern::ConcernTotals;
+use super::standing::{WorkloadSummary, count_workloads_by_concern, format_first_workload_names, summarise_workloads};
 use crate::report::difference::{DiffStatus, Difference};
-use crate::report::page::counted;
+use crate::report::page::format_count_with_noun;
 use crate::report::saved::SavedReport;
 
 /// The totals of an earlier report, and the changes since that report.
 #[derive(Debug, Clone)]
-pub(crate) struct Progress {
+pub(crate) struct ChangesSinceReport {
     pub(in crate::report) since: Timestamp,
-    pub(in crate::report) before: Totals,
+    pub(in crate::report) earlier_totals: ConcernTotals,
     /// A phrase that counts the new, fixed and other findings, such as `2 new findings, 1 fixed`.
-    pub(in crate::report) findings: String,
+    pub(in crate::report) finding_changes: String,
     /// The names of the first few workloads that have a new concern; empty if no workload has one.
-    pub(in crate::report) worsened: String,
+    pub(in crate::report) worsened_workloads: String,
     /// Warnings that the two reports have different settings or scopes, and so may not be comparable.
     pub(in crate::report) warnings: Vec<String>,
 }
 
-impl Progress {
+impl ChangesSinceReport {
     pub(crate) fn new(difference: &Difference) -> Self {
-        let (old, new) = (list_standings(difference.old), list_standings(difference.new));
+        let (old, new) = (summarise_workloads(difference.old), summarise_workloads(difference.new));
         let mut old_concerns = HashSet::new();
         for summary in &old {
-            old_concerns.extend(summary.concerns.iter().map(|concern| (summary.workload.title(), concern.name())));
+            old_concerns.extend(
+                summary.concerns.iter().map(|concern| (summary.workload.display_name(), concern.html_link_name())),
+            );
         }
-        let mut worsened: Vec<&Standing> = Vec::new();
+        let mut worsened: Vec<&WorkloadSummary> = Vec::new();
         for summary in &new {
             if summary
                 .concerns
                 .iter()
-                .any(|concern| !old_concerns.contains(&(summary.workload.title(), concern.name())))
+                .any(|concern| !old_concerns.contains(&(summary.workload.display_name(), concern.html_link_name())))
             {
                 worsened.push(summary);
             }
         }
-        let mut parts = vec![counted(difference.of(DiffStatus::New).count(), "new finding")];
+        let mut parts = vec![format_count_with_noun(difference.of(DiffStatus::New).count(), "new finding")];
         for status in DiffStatus::ALL {
             let count = difference.of(status).count();
             if status == DiffStatus::Fixed || (count > 0 && status != DiffStatus::New) {
@@ -49,10 +51,10 @@ impl Progress {
         }
         Self {
             since: difference.old.time,
-            before: count_totals(difference.old, &old),
-            findings: parts.join(", "),
-            worsened: name_some(&worsened),
-            warnings: difference.new.compare_runs(difference.old),
+            earlier_totals: count_workloads_by_concern(difference.old, &old),
+            finding_changes: parts.join(", "),
+            worsened_workloads: format_first_workload_names(&worsened),
+            warnings: difference.new.list_comparability_warnings(difference.old),
         }
     }
 }
@@ -67,7 +69,7 @@ impl Difference<'_> {
                 .current_incidents()
                 .filter(|old| old.workload == incident.workload && old.component == incident.component);
             if !before.any(|old| old.kind == incident.kind && (old.is_down || !incident.is_down)) {
-                lines.push(format!("{}: {}", incident.workload, incident.describe()));
+                lines.push(format!("{}: {}", incident.workload, incident.message_with_explanation()));
             }
         }
         lines
@@ -76,26 +78,26 @@ impl Difference<'_> {
 
 impl SavedReport {
     /// Lists warnings if `earlier` had other settings or another scope, which alone could add or remove findings.
-    pub(crate) fn compare_runs(&self, earlier: &Self) -> Vec<String> {
+    pub(crate) fn list_comparability_warnings(&self, earlier: &Self) -> Vec<String> {
         let settings = self.sections.settings.as_ref().zip(earlier.sections.settings.as_ref());
-        let difference = settings.and_then(|(now, before)| now.compare(before));
+        let difference = settings.and_then(|(now, before)| now.describe_difference_from(before));
         let warning = difference.map(|difference| {
             format!("the reports were judged by different settings, which may explain every change: {difference}")
         });
-        warning.into_iter().chain(self.compare_scope(earlier)).collect()
+        warning.into_iter().chain(self.describe_audit_scope_difference(earlier)).collect()
     }
 
-    fn compare_scope(&self, earlier: &Self) -> Option<String> {
-        let (before, now) = (earlier.describe_scope()?, self.describe_scope()?);
+    fn describe_audit_scope_difference(&self, earlier: &Self) -> Option<String> {
+        let (before, now) = (earlier.describe_audit_scope()?, self.describe_audit_scope()?);
         let [old, new] = [earlier, self]
             .map(|report| report.workloads.iter().map(|workload| &workload.object).collect::<HashSet<_>>());
-        if before == now || (old == new && earlier.chosen_rules() == self.chosen_rules()) {
+        if before == now || (old == new && earlier.rules_selected_for_audit() == self.rules_selected_for_audit()) {
             return None;
         }
         Some(format!("the audits differ in scope, so not every change is real: first {before}, then {now}"))
     }
 
-    fn describe_scope(&self) -> Option<String> {
+    fn describe_audit_scope(&self) -> Option<String> {
         let audit = self.sections.audit.as_ref()?;
         let mut parts = Vec::from_iter(audit.cluster.as_ref().map(|name| format!("cluster {name}")));
         parts.extend(audit.namespace.iter().map(|name| format!("namespace {name}")));

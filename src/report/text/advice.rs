@@ -6,51 +6,54 @@ use std::io;
 use anstyle::AnsiColor;
 
 use crate::kubernetes::to_printable_line;
-use crate::report::page::{BOLD, Page, counted};
-use crate::report::run::Rehearsal;
+use crate::report::page::{BOLD, Page, format_count_with_noun};
+use crate::report::run::FixDryRun;
 use crate::report::{RunReport, Strictness};
 use crate::rules::{Applicability, Finding};
 use crate::workload::{FactName, Needs, Workload, is_known_image};
 
 impl Page<'_> {
     /// Writes advice on how to resolve the unknown facts in files, once for each kind of cause.
-    pub(super) fn advice_on_unknown(&mut self, report: &RunReport) -> io::Result<()> {
+    pub(super) fn write_advice_on_unknown_facts(&mut self, report: &RunReport) -> io::Result<()> {
         let mut sentences = BTreeSet::new();
         for checked in report.workloads.iter().filter(|checked| checked.spot.is_some()) {
-            for unknown in checked.findings.iter().filter(|finding| finding.counts() && finding.is_unknown()) {
-                sentences.extend(advise(unknown.finding(), &checked.workload));
+            for unknown in
+                checked.findings.iter().filter(|finding| finding.is_unsuppressed() && finding.is_unknown_fact())
+            {
+                sentences.extend(find_advice_for_unknown_fact(unknown.finding(), &checked.workload));
             }
         }
         for sentence in &sentences {
-            self.wrapped(sentence, 2)?;
+            self.write_wrapped(sentence, 2)?;
         }
         if sentences.is_empty() { Ok(()) } else { writeln!(self.out) }
     }
 
     /// Writes a warning or a failure if inputs that may run Redis were not judged, and so are missing from the totals.
-    pub(super) fn unjudged(&mut self, report: &RunReport) -> io::Result<()> {
-        let servers: Vec<_> = report.unjudged.iter().filter(|input| report.misses_server(input)).collect();
+    pub(super) fn write_unjudged_inputs_warning(&mut self, report: &RunReport) -> io::Result<()> {
+        let servers: Vec<_> = report.unjudged.iter().filter(|input| report.may_miss_redis_server_in(input)).collect();
         let Some(ruleset) = servers.iter().map(|input| input.ruleset_to_fail()).min() else { return Ok(()) };
         let message = match servers.len() {
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),
         };
-        if servers.iter().any(|input| report.fails_for(input, Strictness::Usual)) {
+        if servers.iter().any(|input| report.should_fail_for_unjudged_input(input, Strictness::Usual)) {
             return writeln!(self.out, "{0}Failed: {message}.{0:#}", AnsiColor::Red.on_default().bold());
         }
         writeln!(self.out, "{0}{message}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
     }
 
     /// Writes the `plimsoll fix` command to run, with the number of findings that it repairs if that is known.
-    pub(super) fn fixable(&mut self, report: &RunReport) -> io::Result<()> {
+    pub(super) fn write_fix_command_hint(&mut self, report: &RunReport) -> io::Result<()> {
         let command = format!("plimsoll fix{}", to_printable_line(&report.fix_arguments));
-        let findings = report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.counts());
+        let findings =
+            report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.is_unsuppressed());
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match report.rehearsal {
-            Some(Rehearsal { count: 0, .. }) => Ok(()),
-            Some(Rehearsal { count, needs_suggested_flag: are_suggested }) => {
+            Some(FixDryRun { count: 0, .. }) => Ok(()),
+            Some(FixDryRun { count, needs_suggested_flag: are_suggested }) => {
                 let option = if are_suggested { " --suggested" } else { "" };
-                writeln!(self.out, "`{command}{option}` repairs {}.", counted(count, "finding"))
+                writeln!(self.out, "`{command}{option}` repairs {}.", format_count_with_noun(count, "finding"))
             }
             None if tried.is_empty() => Ok(()),
             None => {
@@ -60,14 +63,14 @@ impl Page<'_> {
         }
     }
 
-    pub(super) fn download(&mut self, report: &RunReport) -> io::Result<()> {
+    pub(super) fn write_download_command_hint(&mut self, report: &RunReport) -> io::Result<()> {
         let Some(command) = &report.download_command else { return Ok(()) };
         writeln!(self.out, "Servers wait for a download. If you trust these files, run `{BOLD}{command}{BOLD:#}`.")
     }
 }
 
 /// Returns advice on how to resolve an unknown fact; `None` if this finding or a related one already has that advice.
-fn advise(finding: &Finding, workload: &Workload) -> Option<&'static str> {
+fn find_advice_for_unknown_fact(finding: &Finding, workload: &Workload) -> Option<&'static str> {
     let container = workload.containers.iter().find(|container| finding.at.at.is_within(&container.at));
     let mut problems =
         container.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.problems);

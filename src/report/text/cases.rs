@@ -4,7 +4,7 @@ use std::io;
 
 use crate::report::cases::CaseResults;
 use crate::report::format::ToText;
-use crate::report::page::{Page, counted};
+use crate::report::page::{Page, format_count_with_noun};
 
 impl ToText for CaseResults {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -18,6 +18,6 @@ impl ToText for CaseResults {
                 writeln!(page.out, "      note: {note}")?;
             }
         }
-        writeln!(page.out, "{}, {} failed", counted(self.cases.len(), "case"), self.failed())
+        writeln!(page.out, "{}, {} failed", format_count_with_noun(self.cases.len(), "case"), self.failed())
     }
 }

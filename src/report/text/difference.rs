@@ -5,22 +5,22 @@ use std::io;
 use crate::kubernetes::to_printable_line;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::format::ToText;
-use crate::report::page::{BOLD, Page, counted};
+use crate::report::page::{BOLD, Page, format_count_with_noun};
 use crate::report::saved::SavedFinding;
 
 impl ToText for Difference<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        for warning in self.new.compare_runs(self.old) {
-            page.wrapped(&format!("Warning: {warning}."), 0)?;
+        for warning in self.new.list_comparability_warnings(self.old) {
+            page.write_wrapped(&format!("Warning: {warning}."), 0)?;
             writeln!(page.out)?;
         }
         let mut parts = Vec::new();
         let incidents = self.list_new_incidents();
         if !incidents.is_empty() {
-            parts.push(counted(incidents.len(), "new incident"));
+            parts.push(format_count_with_noun(incidents.len(), "new incident"));
             writeln!(page.out, "{BOLD}What has happened{BOLD:#}")?;
             for incident in &incidents {
-                page.wrapped(incident, 2)?;
+                page.write_wrapped(incident, 2)?;
             }
             writeln!(page.out)?;
         }
@@ -31,7 +31,7 @@ impl ToText for Difference<'_> {
             }
             parts.push(format!("{} {}", findings.len(), status.name()));
             if status != DiffStatus::Unchanged {
-                writeln!(page.out, "{BOLD}{}{BOLD:#}", status.title())?;
+                writeln!(page.out, "{BOLD}{}{BOLD:#}", status.section_heading())?;
                 for finding in findings {
                     write_finding(page, finding)?;
                 }
@@ -46,7 +46,7 @@ impl ToText for Difference<'_> {
 }
 
 fn write_finding(page: &mut Page<'_>, finding: &SavedFinding) -> io::Result<()> {
-    let (rule, workload) = (&finding.rule, finding.workload_with_file());
+    let (rule, workload) = (&finding.rule, finding.format_workload_with_file());
     writeln!(page.out, "  {:<6}  {rule}  {}", finding.severity, to_printable_line(&workload))?;
-    page.wrapped(&finding.message, 10)
+    page.write_wrapped(&finding.message, 10)
 }

@@ -8,10 +8,10 @@ use crate::kubernetes::scalar_to_string;
 use crate::rules::expand_example_to_statefulset;
 
 /// The maximum length of a line on which a YAML map or list is written in flow style.
-const WIDTH: usize = 76;
+const MAX_FLOW_WIDTH: usize = 76;
 
 /// Converts a rule's doc comment to Markdown, and expands its examples into whole manifests.
-pub(super) fn expand_examples(doc_comment: &str) -> String {
+pub(super) fn expand_yaml_examples_in_page(doc_comment: &str) -> String {
     // Each line of a doc comment starts with one space, which is removed.
     let lines: Vec<&str> = doc_comment.lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
     let markdown = lines.join("\n");
@@ -21,7 +21,7 @@ pub(super) fn expand_examples(doc_comment: &str) -> String {
         let Some((example, after)) = block.split_once("\n```") else { break };
         text.push_str(before);
         if before.ends_with("## Fails\n") || before.ends_with("## Fixed\n") {
-            text.push_str(&expand_example(example));
+            text.push_str(&expand_example_to_full_manifests(example));
         } else {
             let _ = write!(text, "```yaml\n{example}\n```");
         }
@@ -30,19 +30,19 @@ pub(super) fn expand_examples(doc_comment: &str) -> String {
     text + rest
 }
 
-fn expand_example(example: &str) -> String {
+fn expand_example_to_full_manifests(example: &str) -> String {
     let (mut manifests, mut blocks) = (Vec::new(), Vec::new());
     for written in example.split("\n---\n") {
         match serde_saphyr::from_str::<Value>(written) {
             Ok(document) if document.get("live").is_some() => {
-                blocks.push(format!("```text\n{}```", describe_answers(&document)));
+                blocks.push(format!("```text\n{}```", format_redis_cli_session(&document)));
             }
             Ok(document) if document.get("kind").is_none() => {
                 let mut manifest = String::new();
                 for comment in written.lines().take_while(|line| line.starts_with('#')) {
                     let _ = writeln!(manifest, "{comment}");
                 }
-                write_block(&mut manifest, &expand_example_to_statefulset(document), 0);
+                write_yaml_block(&mut manifest, &expand_example_to_statefulset(document), 0);
                 manifests.push(manifest);
             }
             _ => manifests.push(format!("{written}\n")),
@@ -55,7 +55,7 @@ fn expand_example(example: &str) -> String {
 }
 
 /// Formats the replies of an example's running server as a `redis-cli` session.
-fn describe_answers(server: &Value) -> String {
+fn format_redis_cli_session(server: &Value) -> String {
     let name = scalar_to_string(&server["live"]);
     let mut text = String::new();
     if let Some(limit) = server["limit"].as_str() {
@@ -88,23 +88,23 @@ fn describe_answers(server: &Value) -> String {
 
 /// Writes the entries of a map or a list as YAML, each on one line if it fits. A serializer's block style would triple
 /// their length.
-fn write_block(yaml: &mut String, value: &Value, indent: usize) {
+fn write_yaml_block(yaml: &mut String, value: &Value, indent: usize) {
     for (key, value) in value.as_object().into_iter().flatten() {
-        write_entry(yaml, &format!("{:indent$}{}:", "", quote(key)), value, indent + 2);
+        write_yaml_entry(yaml, &format!("{:indent$}{}:", "", quote_yaml_string_if_needed(key)), value, indent + 2);
     }
     for item in value.as_array().into_iter().flatten() {
         let prefix = format!("{:indent$}-", "");
-        if item.is_object() && !fits(&prefix, item) {
+        if item.is_object() && !fits_on_one_line(&prefix, item) {
             let mut block = String::new();
-            write_block(&mut block, item, indent + 2);
+            write_yaml_block(&mut block, item, indent + 2);
             let _ = write!(yaml, "{prefix} {}", block.trim_start());
         } else {
-            write_entry(yaml, &prefix, item, indent + 2);
+            write_yaml_entry(yaml, &prefix, item, indent + 2);
         }
     }
 }
 
-fn write_entry(yaml: &mut String, prefix: &str, value: &Value, indent: usize) {
+fn write_yaml_entry(yaml: &mut String, prefix: &str, value: &Value, indent: usize) {
     match value {
         Value::String(lines) if lines.contains('\n') => {
             let _ = writeln!(yaml, "{prefix} |{}", if lines.ends_with('\n') { "" } else { "-" });
@@ -112,36 +112,38 @@ fn write_entry(yaml: &mut String, prefix: &str, value: &Value, indent: usize) {
                 let _ = writeln!(yaml, "{:indent$}{line}", "");
             }
         }
-        Value::Object(_) | Value::Array(_) if !fits(prefix, value) => {
+        Value::Object(_) | Value::Array(_) if !fits_on_one_line(prefix, value) => {
             let _ = writeln!(yaml, "{prefix}");
-            write_block(yaml, value, indent);
+            write_yaml_block(yaml, value, indent);
         }
         _ => {
-            let _ = writeln!(yaml, "{prefix} {}", to_flow(value));
+            let _ = writeln!(yaml, "{prefix} {}", format_flow_style_yaml(value));
         }
     }
 }
 
-fn fits(prefix: &str, value: &Value) -> bool {
-    let flow = to_flow(value);
-    prefix.len() + flow.len() < WIDTH && !flow.contains("\\n")
+fn fits_on_one_line(prefix: &str, value: &Value) -> bool {
+    let flow = format_flow_style_yaml(value);
+    prefix.len() + flow.len() < MAX_FLOW_WIDTH && !flow.contains("\\n")
 }
 
-fn to_flow(value: &Value) -> String {
+fn format_flow_style_yaml(value: &Value) -> String {
     match value {
         Value::Object(fields) => {
-            let fields: Vec<String> =
-                fields.iter().map(|(key, value)| format!("{}: {}", quote(key), to_flow(value))).collect();
+            let fields: Vec<String> = fields
+                .iter()
+                .map(|(key, value)| format!("{}: {}", quote_yaml_string_if_needed(key), format_flow_style_yaml(value)))
+                .collect();
             format!("{{{}}}", fields.join(", "))
         }
-        Value::Array(items) => format!("[{}]", items.iter().map(to_flow).collect::<Vec<_>>().join(", ")),
-        Value::String(text) => quote(text),
+        Value::Array(items) => format!("[{}]", items.iter().map(format_flow_style_yaml).collect::<Vec<_>>().join(", ")),
+        Value::String(text) => quote_yaml_string_if_needed(text),
         _ => value.to_string(),
     }
 }
 
 /// Quotes a string unless it is a simple word that YAML reads as a string.
-fn quote(text: &str) -> String {
+fn quote_yaml_string_if_needed(text: &str) -> String {
     let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     let is_plain = is_word && serde_saphyr::to_string(&text).is_ok_and(|written| written.trim_end() == text);
     if is_plain { text.to_owned() } else { Value::from(text).to_string() }
@@ -162,7 +164,7 @@ mod tests {
             let mut written = read_examples(&rule.page.replace("\n ", "\n"));
             written.retain(|document| document.get("live").is_none());
             let tested: Vec<Value> = written.into_iter().map(expand_example_to_statefulset).collect();
-            assert_eq!(read_examples(&expand_examples(rule.page)), tested, "{}", rule.id);
+            assert_eq!(read_examples(&expand_yaml_examples_in_page(rule.page)), tested, "{}", rule.id);
         }
     }
 }

@@ -7,24 +7,28 @@ use crate::impact::{
 };
 use crate::kubernetes::to_printable_line;
 use crate::report::format::ToText;
-use crate::report::page::{Page, counted};
+use crate::report::page::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
 
 impl ToText for Impact {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         let Change { old, new } = &self.policies;
-        let workloads = counted(self.workloads.len(), "Redis workload");
+        let workloads = format_count_with_noun(self.workloads.len(), "Redis workload");
         let namespace = self.scope.as_ref().map(|scope| scope.namespace.as_deref().map(to_printable_line));
         let scope = match &namespace {
             Some(Some(name)) => format!(" of namespace {name}"),
             Some(None) => " of all namespaces".to_owned(),
             None => String::new(),
         };
-        writeln!(page.out, "{new} instead of {old}: {workloads} in {}{scope}", counted(self.objects, "object"))?;
+        writeln!(
+            page.out,
+            "{new} instead of {old}: {workloads} in {}{scope}",
+            format_count_with_noun(self.objects, "object")
+        )?;
         let mut unchanged = 0;
         for workload in &self.workloads {
-            let lines = WorkloadLines::new(workload);
-            if lines.are_empty() {
+            let lines = WorkloadImpactLines::new(workload);
+            if lines.is_empty() {
                 unchanged += 1;
                 continue;
             }
@@ -37,9 +41,9 @@ impl ToText for Impact {
             lines.write(page)?;
         }
         if unchanged > 0 {
-            writeln!(page.out, "\n{}: as before", counted(unchanged, "workload"))?;
+            writeln!(page.out, "\n{}: as before", format_count_with_noun(unchanged, "workload"))?;
         }
-        write_memory(page, &self.namespaces)?;
+        write_added_memory_requests(page, &self.namespaces)?;
         write_summary(page, &Summary::count(&self.workloads))?;
         match namespace.flatten() {
             Some(name) => writeln!(page.out, "Only namespace {name} was read; `-A` reads all."),
@@ -49,26 +53,26 @@ impl ToText for Impact {
 }
 
 /// The output lines for one workload: the effects on its creation, on its next rollout and on its Pods.
-struct WorkloadLines {
+struct WorkloadImpactLines {
     create: Vec<String>,
     rollout: Vec<String>,
     changes: Vec<String>,
 }
 
-impl WorkloadLines {
+impl WorkloadImpactLines {
     fn new(workload: &WorkloadImpact) -> Self {
         let rollout = workload.rollout.as_ref().map(RuleChanges::between);
-        let mut rollout = rollout.as_ref().map(rule_lines).unwrap_or_default();
-        rollout.extend(side_effect_lines(&workload.side_effects()));
+        let mut rollout = rollout.as_ref().map(format_rule_changes).unwrap_or_default();
+        rollout.extend(format_side_effects(&workload.side_effects()));
         let changes = workload.changed_paths();
         Self {
-            create: rule_lines(&RuleChanges::between(&workload.create)),
+            create: format_rule_changes(&RuleChanges::between(&workload.create)),
             rollout,
             changes: changes.iter().map(|path| workload.readable_path(path)).collect(),
         }
     }
 
-    fn are_empty(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.create.is_empty() && self.rollout.is_empty() && self.changes.is_empty()
     }
 
@@ -84,7 +88,7 @@ impl WorkloadLines {
 }
 
 /// Returns one line for each kind of change, such as `denied: RULE` or `no longer warned: RULE`.
-fn rule_lines(changes: &RuleChanges) -> Vec<String> {
+fn format_rule_changes(changes: &RuleChanges) -> Vec<String> {
     let named = [
         ("denied", &changes.denied),
         ("patched", &changes.patched),
@@ -105,7 +109,7 @@ fn rule_lines(changes: &RuleChanges) -> Vec<String> {
     lines
 }
 
-pub(super) fn side_effect_lines(effects: &SideEffects) -> Vec<String> {
+pub(super) fn format_side_effects(effects: &SideEffects) -> Vec<String> {
     let mut lines = Vec::new();
     if effects.drifts {
         lines.push("drifts from its manifest: Plimsoll's values move from the plan into the Pod template".to_owned());
@@ -120,7 +124,7 @@ pub(super) fn side_effect_lines(effects: &SideEffects) -> Vec<String> {
 fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
     let pods = match summary.changed_at_rollout {
         0 => "no Pods".to_owned(),
-        changed => format!("the Pods of {}", counted(changed, "workload")),
+        changed => format!("the Pods of {}", format_count_with_noun(changed, "workload")),
     };
     writeln!(
         page.out,
@@ -142,14 +146,14 @@ fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
     }
     let (gets, its) = if given == 1 { ("gets", "its") } else { ("get", "their") };
     let stay = if without == 1 { "stays" } else { "stay" };
-    let given = counted(given, "existing server");
+    let given = format_count_with_noun(given, "existing server");
     writeln!(
         page.out,
         "{given} {gets} a maxmemory at {its} next rollout, {without} {stay} without (spec.maxmemory.existing)."
     )
 }
 
-pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) -> io::Result<()> {
+pub(super) fn write_added_memory_requests(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) -> io::Result<()> {
     if namespaces.is_empty() {
         return Ok(());
     }
@@ -159,9 +163,9 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
         let namespace = if memory.namespace.is_empty() { "(no namespace)" } else { &memory.namespace };
         let nodes = match memory.added.each_node {
             0 => String::new(),
-            amount => format!(", {} of it for each node (counted once)", signed_size(amount)),
+            amount => format!(", {} of it for each node (counted once)", format_signed_size(amount)),
         };
-        writeln!(page.out, "  {}  {}{nodes}", to_printable_line(namespace), signed_size(memory.added.bytes))?;
+        writeln!(page.out, "  {}  {}{nodes}", to_printable_line(namespace), format_signed_size(memory.added.bytes))?;
         for quota in &memory.quotas {
             writeln!(page.out, "    {}", to_printable_line(&describe_quota(quota)))?;
             assumes_no_default_class |=
@@ -186,12 +190,12 @@ fn describe_quota(quota: &Quota) -> String {
     let bytes = if remaining.bytes < 0 { format!("exceeded by {bytes}") } else { format!("{bytes} left") };
     let nodes = match remaining.each_node {
         0 => String::new(),
-        amount => format!(" with one node, {} for each node more", signed_size(amount.saturating_neg())),
+        amount => format!(" with one node, {} for each node more", format_signed_size(amount.saturating_neg())),
     };
     format!("{hard}{scopes}: {bytes}{nodes}")
 }
 
 /// Formats a number of bytes as a quantity with a leading `+` or `-`.
-fn signed_size(bytes: i64) -> String {
+fn format_signed_size(bytes: i64) -> String {
     format!("{}{}", if bytes < 0 { '-' } else { '+' }, size::format_quantity(bytes.unsigned_abs()))
 }

@@ -10,11 +10,11 @@ use crate::report::page::Page;
 
 impl ToText for Marks {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.workloads.iter().try_for_each(|workload| write_workload(page, workload))
+        self.workloads.iter().try_for_each(|workload| write_owned_values(page, workload))
     }
 }
 
-fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<()> {
+fn write_owned_values(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<()> {
     let name = &workload.object;
     if workload.is_unreadable {
         let message =
@@ -30,7 +30,7 @@ fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<
     for value in &workload.values {
         writeln!(page.out, "  {holder}{}: {} = {}", value.container, value.path, value.set)?;
         writeln!(page.out, "    before: {}", value.was.as_deref().unwrap_or("nothing; it was added"))?;
-        if let Some(source) = describe_source(value) {
+        if let Some(source) = describe_derivation_and_delivery(value) {
             writeln!(page.out, "    from:   {source}")?;
         }
         // The JSON output keeps the released status `holds`; only the text shows `still in effect`.
@@ -41,7 +41,7 @@ fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<
 }
 
 /// Describes how a directive's value was derived and where it was written; `None` if the value has no delivery.
-fn describe_source(value: &MarkedValue) -> Option<String> {
+fn describe_derivation_and_delivery(value: &MarkedValue) -> Option<String> {
     let delivery = match value.via.as_deref()?.split_once(':') {
         Some(("env", name)) => format!("the environment variable {name}"),
         Some(("overlay", place)) => format!("the file {}", place.replacen(':', "/", 1)),
@@ -54,7 +54,7 @@ fn describe_source(value: &MarkedValue) -> Option<String> {
     }
     let limit = value.limit.as_deref().unwrap_or("an unknown limit");
     let derive = value.derive.as_deref().unwrap_or("an unknown derivation");
-    let Some(percent) = measure_share(&value.set, limit) else {
+    let Some(percent) = size_as_percent_of_limit(&value.set, limit) else {
         return Some(format!("the limit {limit} by {derive}, added to {delivery}"));
     };
     // Only a derivation other than `ratio` is named, and without its ratio, which is only an upper bound there.
@@ -66,7 +66,7 @@ fn describe_source(value: &MarkedValue) -> Option<String> {
 }
 
 /// Returns a size such as `116mb` as a rounded percentage of a memory limit.
-fn measure_share(size: &str, limit: &str) -> Option<u64> {
+fn size_as_percent_of_limit(size: &str, limit: &str) -> Option<u64> {
     let bytes = Quantity::parse(&size.replace("mb", "Mi").replace("gb", "Gi")).ok()?.bytes()?;
     let limit = Quantity::parse(limit).ok()?.bytes()?;
     bytes.checked_mul(100)?.checked_add(limit / 2)?.checked_div(limit)

@@ -28,15 +28,15 @@ mod yaml_lines;
 use std::fmt::Display;
 use std::io;
 
-pub(crate) use self::audit::MAX_IN_FULL;
+pub(crate) use self::audit::MAX_WORKLOADS_IN_FULL;
 pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
 pub(crate) use self::short::ShortText;
 
 use crate::kubernetes::{Place, Quantity, to_printable_line};
-use crate::report::checked::format_title;
+use crate::report::checked::format_workload_title;
 use crate::report::format::ToText;
-use crate::report::page::{BOLD, DIM, Page, fill};
+use crate::report::page::{BOLD, DIM, Page, wrap_with_indent};
 use crate::report::snapshot::SnapshotView;
 use crate::report::{Inspection, Model, ModelFacts};
 use crate::workload::{
@@ -47,110 +47,118 @@ use crate::yaml::Location;
 
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.iter().map(|model| (model, ModelFacts::UNKNOWN)))
+        page.write_models(self.iter().map(|model| (model, ModelFacts::UNKNOWN)))
     }
 }
 
 impl ToText for Inspection {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.0.iter().map(|(model, facts)| (model, facts)))
+        page.write_models(self.0.iter().map(|(model, facts)| (model, facts)))
     }
 }
 
 impl Page<'_> {
-    fn models<'a>(&mut self, models: impl ExactSizeIterator<Item = (&'a Model, &'a ModelFacts)>) -> io::Result<()> {
+    fn write_models<'a>(
+        &mut self,
+        models: impl ExactSizeIterator<Item = (&'a Model, &'a ModelFacts)>,
+    ) -> io::Result<()> {
         if models.len() == 0 {
             writeln!(self.out, "No Redis workload.")?;
         }
         for (model, facts) in models {
-            self.title(&format_title(&model.workload.object, facts.component.as_deref()), model.spot.as_ref())?;
-            self.workload(model, facts)?;
+            self.write_object_title(
+                &format_workload_title(&model.workload.object, facts.component.as_deref()),
+                model.spot.as_ref(),
+            )?;
+            self.write_workload_model(model, facts)?;
             writeln!(self.out)?;
         }
         Ok(())
     }
 
     /// Writes the heading of an object: its name, and its source location if it has one.
-    fn title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
+    fn write_object_title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
         let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", to_printable_line(&spot.to_string())));
         writeln!(self.out, "{BOLD}{}{BOLD:#}{spot}", to_printable_line(&object.to_string()))
     }
 }
 
 /// Formats a place as its object and JSON pointer, for an object that has no source file.
-fn place(place: &Place) -> String {
+fn format_place(place: &Place) -> String {
     let line = place.line.map_or(String::new(), |line| format!(" line {line}"));
     to_printable_line(format!("{} {}{line}", place.object, place.at).trim_end())
 }
 
 /// The methods that print the model of one workload for `inspect`.
 impl Page<'_> {
-    fn workload(&mut self, model: &Model, facts: &ModelFacts) -> io::Result<()> {
+    fn write_workload_model(&mut self, model: &Model, facts: &ModelFacts) -> io::Result<()> {
         let workload = &model.workload;
-        self.line(1, "flavour", workload.flavour.name())?;
-        let replicas =
-            workload.replicas.value().map_or(String::new(), |replicas| format!(", {}", replicas_text(*replicas)));
-        self.line(1, "topology", &format!("{}{replicas}", workload.topology.name()))?;
+        self.write_key_value_line(1, "flavour", workload.flavour.name())?;
+        let replicas = workload
+            .replicas
+            .value()
+            .map_or(String::new(), |replicas| format!(", {}", format_replica_count(*replicas)));
+        self.write_key_value_line(1, "topology", &format!("{}{replicas}", workload.topology.name()))?;
         if let Some(sentinels) = &workload.sentinels {
-            let quorum = model.show(&sentinels.quorum, |quorum| format!("quorum {quorum}"), "no quorum");
+            let quorum = model.format_fact(&sentinels.quorum, |quorum| format!("quorum {quorum}"), "no quorum");
             let count = sentinels.count.map_or("unknown".to_owned(), |count| count.to_string());
-            self.line(1, "sentinels", &format!("{count}; {quorum}"))?;
+            self.write_key_value_line(1, "sentinels", &format!("{count}; {quorum}"))?;
         }
         if let Some(watcher) = &workload.watched_by {
-            self.line(1, "sentinels", &format!("those of {watcher}"))?;
+            self.write_key_value_line(1, "sentinels", &format!("those of {watcher}"))?;
         }
         if let Some(strategy) = workload.strategy {
-            self.line(1, "strategy", self::describe_strategy(strategy))?;
+            self.write_key_value_line(1, "strategy", self::describe_strategy(strategy))?;
         }
         if let Some(governing) = &workload.governing {
-            self.line(1, "service", &describe_service(governing))?;
+            self.write_key_value_line(1, "service", &describe_service(governing))?;
         }
         if let Some(purpose) = &facts.purpose {
-            self.line(1, "purpose", &purpose.to_string())?;
+            self.write_key_value_line(1, "purpose", &purpose.to_string())?;
         }
         if let Some(endpoint) = &facts.endpoint {
-            self.line(1, "connect", &endpoint.to_string())?;
+            self.write_key_value_line(1, "connect", &endpoint.to_string())?;
         }
         if let Some(tool) = workload.gitops {
-            self.line(1, "tracked by", tool)?;
+            self.write_key_value_line(1, "tracked by", tool)?;
         }
         if let Some(operator) = &workload.operator {
-            self.line(1, "made by", &format!("an operator, from a {operator}"))?;
+            self.write_key_value_line(1, "made by", &format!("an operator, from a {operator}"))?;
         }
         for container in &workload.containers {
-            self.container(model, container)?;
+            self.write_container_model(model, container)?;
         }
         if !workload.unknown.is_empty() {
-            self.head("unknown", "", "")?;
+            self.write_section_heading("unknown", "", "")?;
             for unknown in &workload.unknown {
-                self.line(2, unknown.fact.field(), &unknown.needs.reason())?;
+                self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.reason())?;
             }
         }
         let assumptions = workload.list_assumptions_by_field();
         if !assumptions.is_empty() {
-            self.head("assumed", "", "")?;
+            self.write_section_heading("assumed", "", "")?;
             for (fact, assumption) in assumptions {
-                self.line(2, fact, assumption.description())?;
+                self.write_key_value_line(2, fact, assumption.description())?;
             }
         }
         Ok(())
     }
 
-    fn head(&mut self, label: &str, name: &str, details: &str) -> io::Result<()> {
+    fn write_section_heading(&mut self, label: &str, name: &str, details: &str) -> io::Result<()> {
         let name = if name.is_empty() { String::new() } else { format!(" {BOLD}{}{BOLD:#}", to_printable_line(name)) };
         writeln!(self.out, "  {label}{name}{DIM}{}{DIM:#}", to_printable_line(details))
     }
 
-    fn line(&mut self, depth: usize, key: &str, value: &str) -> io::Result<()> {
+    fn write_key_value_line(&mut self, depth: usize, key: &str, value: &str) -> io::Result<()> {
         let start = format!("{}{key:<14}", "  ".repeat(depth));
         let value = to_printable_line(value);
         let Some(width) = self.width else { return writeln!(self.out, "{start}  {value}") };
-        let text = fill(&value, width, &" ".repeat(start.len() + 2));
+        let text = wrap_with_indent(&value, width, &" ".repeat(start.len() + 2));
         writeln!(self.out, "{start}  {}", text.trim_start())
     }
 
-    fn container(&mut self, model: &Model, container: &Container) -> io::Result<()> {
-        self.head(
+    fn write_container_model(&mut self, model: &Model, container: &Container) -> io::Result<()> {
+        self.write_section_heading(
             "container",
             &container.name,
             &format!("  {}, {}", container.role_for_display().name(), container.image),
@@ -159,19 +167,23 @@ impl Page<'_> {
         if !is_redis {
             return Ok(());
         }
-        self.line(2, "memory", &describe_memory(&container.memory))?;
+        self.write_key_value_line(2, "memory", &describe_memory(&container.memory))?;
         if let Some(from) = &container.memory.defaults_from {
-            self.line(2, "given", &format!("{}, from {}", describe_defaults(&container.memory), model.origin(from)))?;
+            self.write_key_value_line(
+                2,
+                "given",
+                &format!("{}, from {}", describe_limit_range_defaults(&container.memory), model.format_origin(from)),
+            )?;
         }
         if let Some(config) = &container.config
             && container.role == Role::Server
         {
-            self.config(model, config, container.storage.as_ref())?;
+            self.write_redis_config(model, config, container.storage.as_ref())?;
             if let Some(snapshot) = SnapshotView::for_server(&model.workload, container) {
-                self.line(2, "snapshot", &snapshot.to_string())?;
+                self.write_key_value_line(2, "snapshot", &snapshot.to_string())?;
             }
             if !model.workload.is_attributed_to_operator_resource() {
-                self.line(2, "delivery", &describe_delivery(container))?;
+                self.write_key_value_line(2, "delivery", &describe_maxmemory_delivery(container))?;
             }
         }
         let probes = [
@@ -180,56 +192,67 @@ impl Page<'_> {
             ("startup", &container.probes.startup),
         ];
         for (name, declared) in probes {
-            self.line(2, name, &declared.as_ref().map_or_else(|| "none".to_owned(), describe_probe))?;
+            self.write_key_value_line(2, name, &declared.as_ref().map_or_else(|| "none".to_owned(), describe_probe))?;
         }
         Ok(())
     }
 
-    fn config(&mut self, model: &Model, config: &Config, data_storage: Option<&Storage>) -> io::Result<()> {
-        self.line(2, "maxmemory", &model.show(&config.maxmemory, |bytes| show_maxmemory(config, *bytes), "unset"))?;
-        self.line(2, "policy", &model.show(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"))?;
+    fn write_redis_config(&mut self, model: &Model, config: &Config, data_storage: Option<&Storage>) -> io::Result<()> {
+        self.write_key_value_line(
+            2,
+            "maxmemory",
+            &model.format_fact(&config.maxmemory, |bytes| format_maxmemory(config, *bytes), "unset"),
+        )?;
+        self.write_key_value_line(
+            2,
+            "policy",
+            &model.format_fact(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"),
+        )?;
         let persistence = match &config.persistence {
             Fact::Set(persistence) => persistence.name().to_owned(),
             Fact::Unset => Persistence::None.name().to_owned(),
             Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         };
-        self.line(2, "persistence", &persistence)?;
+        self.write_key_value_line(2, "persistence", &persistence)?;
         if let Some(data_storage) = data_storage {
-            self.line(2, "storage", &storage::storage(data_storage))?;
+            self.write_key_value_line(2, "storage", &storage::describe_storage(data_storage))?;
         }
         for problem in &config.problems {
             let certainty = if problem.certain { "refused" } else { "maybe refused" };
-            let at = model.origins.get(&problem.place).map_or_else(|| place(&problem.place), ToString::to_string);
-            self.line(2, "problem", &format!("{certainty}: {}, at {at}", problem.message))?;
+            let at =
+                model.origins.get(&problem.place).map_or_else(|| format_place(&problem.place), ToString::to_string);
+            self.write_key_value_line(2, "problem", &format!("{certainty}: {}, at {at}", problem.message))?;
         }
         Ok(())
     }
 }
 
-fn show_maxmemory(config: &Config, bytes: u64) -> String {
+fn format_maxmemory(config: &Config, bytes: u64) -> String {
     if bytes == 0 {
         return "0, which means no limit".to_owned();
     }
-    config.maxmemory_as_written(bytes).map_or_else(|| size(bytes), str::to_owned)
+    config.maxmemory_as_written(bytes).map_or_else(|| format_bytes(bytes), str::to_owned)
 }
 
 impl Model {
     /// Formats a fact as its value and origin, as `unset_text`, or as the reason why it is unknown.
-    fn show<T>(&self, fact: &Fact<Setting<T>>, format_value: impl Fn(&T) -> String, unset_text: &str) -> String {
+    fn format_fact<T>(&self, fact: &Fact<Setting<T>>, format_value: impl Fn(&T) -> String, unset_text: &str) -> String {
         match fact {
-            Fact::Set(setting) => format!("{}, from {}", format_value(&setting.value), self.origin(&setting.origin)),
+            Fact::Set(setting) => {
+                format!("{}, from {}", format_value(&setting.value), self.format_origin(&setting.origin))
+            }
             Fact::Unset => unset_text.to_owned(),
             Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         }
     }
 
-    fn origin(&self, origin: &Place) -> String {
+    fn format_origin(&self, origin: &Place) -> String {
         let spot = self.origins.get(origin).map_or(String::new(), |spot| format!(" ({spot})"));
-        format!("{}{spot}", place(origin))
+        format!("{}{spot}", format_place(origin))
     }
 }
 
-fn replicas_text(replicas: u64) -> String {
+fn format_replica_count(replicas: u64) -> String {
     if replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") }
 }
 
@@ -258,7 +281,7 @@ fn describe_memory(memory: &Memory) -> String {
     let limit = memory.limit.as_ref().map(|amount| amount.text.as_str());
     let request = memory.request.as_ref().map(|amount| amount.text.as_str());
     let own = match (request, limit) {
-        _ if !memory.malformed.is_empty() => describe_malformed(memory),
+        _ if !memory.malformed.is_empty() => describe_malformed_memory_resources(memory),
         (Some(request), Some(limit)) => format!("request {request}, limit {limit}"),
         (None, Some(limit)) => format!("limit {limit}, which is the request too"),
         (Some(request), None) => format!("request {request}, no limit"),
@@ -271,7 +294,7 @@ fn describe_memory(memory: &Memory) -> String {
 }
 
 /// Describes the memory request and limit as they are written, for the case that either is not a valid quantity.
-fn describe_malformed(memory: &Memory) -> String {
+fn describe_malformed_memory_resources(memory: &Memory) -> String {
     let wrong = memory.malformed.iter().map(|wrong| {
         let name = if wrong.is_limit { "limit" } else { "request" };
         let why = if wrong.wrong == Wrong::Open { "is a placeholder" } else { "is not an amount of memory" };
@@ -283,14 +306,14 @@ fn describe_malformed(memory: &Memory) -> String {
 }
 
 /// Describes the default memory request and limit that a LimitRange supplies.
-fn describe_defaults(memory: &Memory) -> String {
+fn describe_limit_range_defaults(memory: &Memory) -> String {
     let amount = |bytes: u64| Quantity::of_bytes(bytes).to_string();
     let limit = memory.default_limit.map(|bytes| format!("limit {}", amount(bytes)));
     let request = memory.default_request.map(|bytes| format!("request {}", amount(bytes)));
     request.into_iter().chain(limit).collect::<Vec<_>>().join(", ")
 }
 
-fn describe_delivery(server: &Container) -> String {
+fn describe_maxmemory_delivery(server: &Container) -> String {
     match &*server.delivery_of("maxmemory") {
         _ if server.delivers_directive_in_inline_script("maxmemory") => {
             "maxmemory would be appended to the server's command in the inline script".to_owned()
@@ -326,7 +349,7 @@ fn describe_probe(probe: &Probe) -> String {
 }
 
 /// Formats bytes in redis.conf's unit `mb` if that is exact, and otherwise as `N bytes`.
-fn size(bytes: u64) -> String {
+fn format_bytes(bytes: u64) -> String {
     match bytes {
         bytes if bytes >= 1 << 20 && bytes % (1 << 20) == 0 => format!("{}mb", bytes >> 20),
         bytes => format!("{bytes} bytes"),

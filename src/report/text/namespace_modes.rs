@@ -6,13 +6,13 @@ use std::io;
 use crate::impact::NamespaceMode;
 use crate::kubernetes::to_printable_line;
 use crate::policy::Mode;
-use crate::report::page::{BOLD, Page, counted};
+use crate::report::page::{BOLD, Page, format_count_with_noun};
 
 /// The maximum number of namespaces that one line lists by name.
-const MAX_NAMED: usize = 30;
+const MAX_LISTED_NAMESPACES: usize = 30;
 
 impl Page<'_> {
-    pub(super) fn namespace_modes(&mut self, namespaces: &[NamespaceMode]) -> io::Result<()> {
+    pub(super) fn write_namespace_modes(&mut self, namespaces: &[NamespaceMode]) -> io::Result<()> {
         if namespaces.is_empty() {
             return Ok(());
         }
@@ -21,23 +21,23 @@ impl Page<'_> {
             let name = namespace.namespace.as_str();
             let entry = match namespace.denied.len() {
                 0 => name.to_owned(),
-                count => format!("{name} ({})", counted(count, "workload")),
+                count => format!("{name} ({})", format_count_with_noun(count, "workload")),
             };
-            groups.entry(describe(namespace)).or_default().push(entry);
+            groups.entry(describe_mode_and_denials(namespace)).or_default().push(entry);
         }
         writeln!(self.out, "{BOLD}Namespaces{BOLD:#}")?;
         for (state, mut names) in groups {
-            if names.len() > MAX_NAMED {
-                let more = names.split_off(MAX_NAMED).len();
+            if names.len() > MAX_LISTED_NAMESPACES {
+                let more = names.split_off(MAX_LISTED_NAMESPACES).len();
                 names.push(format!("and {more} more, which `-o json` lists"));
             }
-            self.wrapped(&to_printable_line(&format!("{state}: {}", names.join(", "))), 2)?;
+            self.write_wrapped(&to_printable_line(&format!("{state}: {}", names.join(", "))), 2)?;
         }
         writeln!(self.out)
     }
 }
 
-fn describe(namespace: &NamespaceMode) -> String {
+fn describe_mode_and_denials(namespace: &NamespaceMode) -> String {
     let is_clean = namespace.denied.is_empty();
     let outlook = if is_clean { "could be enforced without a denial" } else { "would meet denials if enforced" };
     match namespace.mode {

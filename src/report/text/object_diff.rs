@@ -6,7 +6,7 @@ use anstyle::{AnsiColor, Style};
 use similar::{Algorithm, ChangeTag, DiffOp, DiffTag, capture_diff_slices, group_diff_ops};
 
 use super::wrapping::{page_width, write_wrapped};
-use super::yaml_lines::{self, Line};
+use super::yaml_lines::{self, YamlLine};
 use crate::kubernetes::to_printable_line;
 use crate::report::page::{DIM, Page};
 use crate::report::trial::ObjectChange;
@@ -16,26 +16,31 @@ const REMOVED: Style = AnsiColor::Red.on_default();
 const PLACE: Style = AnsiColor::Cyan.on_default();
 
 /// The number of unchanged lines that are shown around a change.
-const CONTEXT: usize = 1;
+const CONTEXT_LINES: usize = 1;
 const INDENT: usize = 4;
 
 /// Writes the change of an object as a YAML diff.
 pub(super) fn write_diff(page: &mut Page<'_>, change: &ObjectChange) -> io::Result<()> {
-    let (before, after) = (yaml_lines::lines(change.before.value()), yaml_lines::lines(change.after.value()));
-    let (old, new) = (collect_texts(&before), collect_texts(&after));
-    let groups = group_diff_ops(capture_diff_slices(Algorithm::Patience, &old, &new), CONTEXT);
+    let (before, after) =
+        (yaml_lines::to_yaml_lines(change.before.value()), yaml_lines::to_yaml_lines(change.after.value()));
+    let (old, new) = (collect_line_texts(&before), collect_line_texts(&after));
+    let groups = group_diff_ops(capture_diff_slices(Algorithm::Patience, &old, &new), CONTEXT_LINES);
     if groups.iter().flatten().all(|operation| operation.tag() == DiffTag::Equal) {
         return write_wrapped(page, INDENT, DIM, "(the change is next to a password: not shown)");
     }
-    groups.iter().try_for_each(|group| write_hunk(page, &changed_lines(group, &before, &after)))
+    groups.iter().try_for_each(|group| write_hunk(page, &collect_hunk_lines(group, &before, &after)))
 }
 
-fn collect_texts(lines: &[Line]) -> Vec<&str> {
+fn collect_line_texts(lines: &[YamlLine]) -> Vec<&str> {
     lines.iter().map(|line| line.text.as_str()).collect()
 }
 
 /// Returns the lines of one diff hunk. Leading context is kept to locate the change, and trailing context is dropped.
-fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) -> Vec<(ChangeTag, &'a Line)> {
+fn collect_hunk_lines<'a>(
+    group: &[DiffOp],
+    before: &'a [YamlLine],
+    after: &'a [YamlLine],
+) -> Vec<(ChangeTag, &'a YamlLine)> {
     let mut lines = Vec::new();
     for operation in group {
         for change in operation.iter_changes(before, after) {
@@ -51,9 +56,9 @@ fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) ->
     lines
 }
 
-fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<()> {
+fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &YamlLine)]) -> io::Result<()> {
     let changed = lines.iter().find(|(tag, _)| *tag != ChangeTag::Equal);
-    let place = to_printable_line(changed.map_or("", |(_, line)| line.place.as_str()));
+    let place = to_printable_line(changed.map_or("", |(_, line)| line.path.as_str()));
     writeln!(page.out, "{:INDENT$}{PLACE}@@ {place} @@{PLACE:#}", "")?;
     let common = lines.iter().map(|(_, line)| measure_indent(&line.text)).min().unwrap_or(0);
     for (tag, line) in lines {

@@ -3,7 +3,7 @@
 use std::io;
 
 use crate::report::format::ToText;
-use crate::report::page::{Page, counted};
+use crate::report::page::{Page, format_count_with_noun};
 use crate::report::policy_check::PolicyCheck;
 
 impl ToText for PolicyCheck {
@@ -12,12 +12,12 @@ impl ToText for PolicyCheck {
             writeln!(page.out, "{line}")?;
         }
         if !self.errors.is_empty() {
-            return writeln!(page.out, "{}", counted(self.errors.len(), "error"));
+            return writeln!(page.out, "{}", format_count_with_noun(self.errors.len(), "error"));
         }
-        let files = counted(self.files, "file");
+        let files = format_count_with_noun(self.files, "file");
         match self.warnings.len() {
             0 => writeln!(page.out, "{files} ok"),
-            warnings => writeln!(page.out, "{files} ok, {}", counted(warnings, "warning")),
+            warnings => writeln!(page.out, "{files} ok, {}", format_count_with_noun(warnings, "warning")),
         }
     }
 }

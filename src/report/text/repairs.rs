@@ -9,7 +9,7 @@ use crate::rules::Applicability;
 
 impl Page<'_> {
     /// Writes the result of each fix's server-side dry run, in the given order. An empty list writes no section.
-    pub(super) fn repairs(&mut self, repairs: &[Repair]) -> io::Result<()> {
+    pub(super) fn write_fix_dry_run_results(&mut self, repairs: &[Repair]) -> io::Result<()> {
         if repairs.is_empty() {
             return Ok(());
         }
@@ -22,8 +22,8 @@ impl Page<'_> {
                 Some(reason) => format!("refused: {}", to_printable_line(reason)),
             };
             writeln!(self.out, "  {}  {}", to_printable_line(&repair.workload.to_string()), repair.rule)?;
-            self.wrapped(&repair.fix, 4)?;
-            self.wrapped(&answer, 4)?;
+            self.write_wrapped(&repair.fix, 4)?;
+            self.write_wrapped(&answer, 4)?;
         }
         writeln!(self.out)
     }

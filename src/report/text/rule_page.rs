@@ -5,14 +5,14 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 
-use super::examples::expand_examples;
-use super::rules::describe_action;
+use super::examples::expand_yaml_examples_in_page;
+use super::rules::describe_profile_action;
 use crate::engine::IGNORE;
 use crate::policy::{Action, Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
-use crate::report::topics::Topic;
+use crate::report::topics::ExplainPage;
 use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Ruleset, Severity, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
@@ -22,18 +22,18 @@ impl ToText for RulePage {
     fn write_text(&self, out: &mut Page<'_>) -> io::Result<()> {
         page(out.out, self.rule, &self.profiles, out.width)?;
         writeln!(out.out)?;
-        write_body(out.out, &describe_silencing(self.rule), out.width)
+        write_markdown(out.out, &describe_how_to_suppress(self.rule), out.width)
     }
 }
 
-impl ToText for Topic {
+impl ToText for ExplainPage {
     fn write_text(&self, out: &mut Page<'_>) -> io::Result<()> {
-        write_body(out.out, &self.0, out.width)
+        write_markdown(out.out, &self.0, out.width)
     }
 }
 
 /// Returns a Markdown section on how to suppress the rule's findings, at each entry point where the rule runs.
-fn describe_silencing(rule: &RuleInfo) -> String {
+fn describe_how_to_suppress(rule: &RuleInfo) -> String {
     let id = rule.id;
     let mut paragraphs = Vec::new();
     let is_in_files =
@@ -70,21 +70,25 @@ pub fn page(
     profiles: &[(&str, Policies)],
     width: Option<usize>,
 ) -> io::Result<()> {
-    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_action(rule, policies)));
+    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_profile_action(rule, policies)));
     let facts = format!(
         "severity {}; {}; checked {}; {}",
         rule.severity,
-        describe_fix(rule.fix),
-        describe_places(rule),
+        describe_fix_safety(rule.fix),
+        describe_where_rule_is_checked(rule),
         actions.collect::<Vec<_>>().join(", ")
     );
-    write_head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
-    write_body(out, &(describe_ruleset(rule, profiles) + expand_examples(rule.page).trim_start()), width)
+    write_page_header(out, &RulePageHeader { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
+    write_markdown(
+        out,
+        &(describe_ruleset_that_enforces_rule(rule, profiles) + expand_yaml_examples_in_page(rule.page).trim_start()),
+        width,
+    )
 }
 
 /// Returns a paragraph that names the ruleset from which a rule denies or patches; empty if the rule is in the first
 /// ruleset, or never does more than warn.
-fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
+fn describe_ruleset_that_enforces_rule(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     let ruleset = Ruleset(rule.since);
     let mut strongest = Action::Off;
     for (_, policies) in profiles {
@@ -105,11 +109,11 @@ fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
 pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -> io::Result<()> {
     let doors = describe_doors(notice.doors);
     let facts = format!("severity {}; checked {doors}; reported, whatever the policy", notice.severity);
-    write_head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
-    write_body(out, &expand_examples(notice.page), width)
+    write_page_header(out, &RulePageHeader { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
+    write_markdown(out, &expand_yaml_examples_in_page(notice.page), width)
 }
 
-fn describe_fix(fix: FixSafety) -> &'static str {
+fn describe_fix_safety(fix: FixSafety) -> &'static str {
     match fix {
         FixSafety::Safe => "safe fix",
         FixSafety::SafeOnCreate => "safe fix for a new workload or a value that Plimsoll set",
@@ -118,7 +122,7 @@ fn describe_fix(fix: FixSafety) -> &'static str {
     }
 }
 
-fn describe_places(rule: &RuleInfo) -> String {
+fn describe_where_rule_is_checked(rule: &RuleInfo) -> String {
     let doors = describe_doors(rule.doors);
     match crate::rules::entry(rule.id).and_then(|entry| entry.traits.change_harm) {
         None => doors,
@@ -138,20 +142,24 @@ fn describe_doors(doors: Doors) -> String {
 }
 
 /// The header of a rule's or a notice's page.
-struct Head<'a> {
+struct RulePageHeader<'a> {
     id: &'a str,
     summary: &'a str,
     facts: &'a str,
 }
 
-fn write_head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Option<usize>) -> io::Result<()> {
+fn write_page_header(
+    out: &mut dyn Write,
+    RulePageHeader { id, summary, facts }: &RulePageHeader,
+    width: Option<usize>,
+) -> io::Result<()> {
     let summary = summary.trim();
     let Some(width) = width else { return writeln!(out, "# {id}\n\n{summary}\n\n{facts}\n") };
     let (summary, facts) = (textwrap::fill(summary, width), textwrap::fill(facts, width));
     writeln!(out, "{BOLD}{id}{BOLD:#}\n\n{summary}\n{DIM}{facts}{DIM:#}\n")
 }
 
-fn write_body(out: &mut dyn Write, markdown: &str, width: Option<usize>) -> io::Result<()> {
+fn write_markdown(out: &mut dyn Write, markdown: &str, width: Option<usize>) -> io::Result<()> {
     let mut in_code = false;
     let mut paragraph: Vec<&str> = Vec::new();
     for line in markdown.trim().lines() {
@@ -219,7 +227,7 @@ mod tests {
         for rule in crate::rules::all() {
             let mut page = Vec::new();
             super::page(&mut page, &rule, &profiles, Some(80)).unwrap();
-            assert_fits_and_has_all_words(&page, &super::expand_examples(rule.page));
+            assert_fits_and_has_all_words(&page, &super::expand_yaml_examples_in_page(rule.page));
         }
         for notice in crate::rules::NOTICES {
             let mut page = Vec::new();

@@ -18,18 +18,18 @@ impl ToText for RuleTable {
             writeln!(page.out, "{BOLD}{}{BOLD:#}", group.first().map_or("", |rule| rule.group))?;
             for rule in group {
                 let (major, minor) = rule.since;
-                let facts = format!("{}, {}, ruleset {major}.{minor}", rule.severity, describe_fix(rule.fix));
+                let facts = format!("{}, {}, ruleset {major}.{minor}", rule.severity, describe_fix_safety(rule.fix));
                 writeln!(page.out, "  {BOLD}{}{BOLD:#}  {DIM}{facts}{DIM:#}", rule.id)?;
-                page.wrapped(rule.summary.trim(), INDENT)?;
-                page.wrapped(&describe_actions(rule, &self.profiles), INDENT)?;
+                page.write_wrapped(rule.summary.trim(), INDENT)?;
+                page.write_wrapped(&describe_action_of_each_profile(rule, &self.profiles), INDENT)?;
             }
             writeln!(page.out)?;
         }
-        page.wrapped(FOOTER, 0)
+        page.write_wrapped(FOOTER, 0)
     }
 }
 
-fn describe_fix(fix: FixSafety) -> &'static str {
+fn describe_fix_safety(fix: FixSafety) -> &'static str {
     match fix {
         FixSafety::Safe => "auto-fix",
         FixSafety::SafeOnCreate => "auto-fix on create",
@@ -39,16 +39,16 @@ fn describe_fix(fix: FixSafety) -> &'static str {
 }
 
 /// Describes each profile's action on a finding that has the rule's own severity.
-fn describe_actions(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
+fn describe_action_of_each_profile(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     let mut actions = Vec::new();
     for (name, policies) in profiles {
-        actions.push(format!("{name}: {}", describe_action(rule, policies)));
+        actions.push(format!("{name}: {}", describe_profile_action(rule, policies)));
     }
     actions.join("; ")
 }
 
 /// Describes a profile's action for a rule if no ruleset is named, and any stronger action under the rule's ruleset.
-pub(super) fn describe_action(rule: &RuleInfo, profile: &Policies) -> String {
+pub(super) fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
     let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
     let full =
         if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() };

@@ -3,16 +3,18 @@
 use crate::workload::{Claim, Fact, Storage, VolumeSource};
 
 /// Describes a server's data directory, with the volume and the claim behind it.
-pub(crate) fn storage(storage: &Storage) -> String {
+pub(crate) fn describe_storage(storage: &Storage) -> String {
     let directory = storage.directory.value().map_or("directory unknown", String::as_str);
     match &storage.volume {
         Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         Fact::Unset => format!("{directory}, on no volume: lost when the container restarts"),
-        Fact::Set(volume) => format!("{directory}, in volume {}: {}", volume.name, describe_source(&volume.source)),
+        Fact::Set(volume) => {
+            format!("{directory}, in volume {}: {}", volume.name, describe_volume_source(&volume.source))
+        }
     }
 }
 
-fn describe_source(source: &VolumeSource) -> String {
+fn describe_volume_source(source: &VolumeSource) -> String {
     match source {
         VolumeSource::ClaimTemplate(claim) if claim.object.kind == "PersistentVolumeClaim" => {
             format!("a claim for each Pod, the smallest of {}", describe_claim(claim))

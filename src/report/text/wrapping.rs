@@ -18,7 +18,7 @@ pub(super) fn page_width(page: &Page<'_>) -> usize {
 
 /// Writes `text` as wrapped, indented lines, all in `style`.
 pub(super) fn write_wrapped(page: &mut Page<'_>, indent: usize, style: Style, text: &str) -> io::Result<()> {
-    for line in wrap(text, indent, page_width(page)) {
+    for line in wrap_lines(text, indent, page_width(page)) {
         let words = line.trim_start();
         let blank = line.len() - words.len();
         writeln!(page.out, "{:blank$}{style}{words}{style:#}", "")?;
@@ -27,7 +27,7 @@ pub(super) fn write_wrapped(page: &mut Page<'_>, indent: usize, style: Style, te
 }
 
 /// Wraps `text` into lines. If `indent` is not zero, the lines after the first are indented by two more columns.
-pub(super) fn wrap(text: &str, indent: usize, width: usize) -> Vec<String> {
+pub(super) fn wrap_lines(text: &str, indent: usize, width: usize) -> Vec<String> {
     let text = to_printable_line(text);
     let words: Vec<&str> = text.split_whitespace().collect();
     let (first, further) = (" ".repeat(indent), " ".repeat(if indent == 0 { 0 } else { indent + 2 }));

@@ -6,32 +6,32 @@ use crate::kubernetes::is_unprintable;
 
 /// One line of YAML, with the path of its parent field, such as `spec.template.spec.containers[redis].resources`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Line {
+pub(crate) struct YamlLine {
     pub(crate) text: String,
-    pub(crate) place: String,
+    pub(crate) path: String,
 }
 
 /// The position at which a value is written in the YAML output.
 #[derive(Clone, Copy, Default)]
-struct Cursor<'a> {
+struct YamlCursor<'a> {
     /// The text before the value on its first line, such as a key or a list dash.
-    lead: &'a str,
+    prefix: &'a str,
     /// The indentation of the value's further lines.
     indent: usize,
     /// The field path that is recorded for the value's first line.
-    place: &'a str,
+    path: &'a str,
 }
 
 /// Converts an object to YAML lines, each with its field path.
-pub(crate) fn lines(object: &Value) -> Vec<Line> {
+pub(crate) fn to_yaml_lines(object: &Value) -> Vec<YamlLine> {
     let mut lines = Vec::new();
-    write(&mut lines, Cursor::default(), object);
+    append_yaml_lines(&mut lines, YamlCursor::default(), object);
     lines
 }
 
 /// Appends the YAML lines of a map or a list to `lines`.
-fn write(lines: &mut Vec<Line>, cursor: Cursor, value: &Value) {
-    let Cursor { prefix: lead, indent, path: place } = cursor;
+fn append_yaml_lines(lines: &mut Vec<YamlLine>, cursor: YamlCursor, value: &Value) {
+    let YamlCursor { prefix: lead, indent, path: place } = cursor;
     let blank = " ".repeat(indent);
     let start = |index: usize| if index == 0 && !lead.is_empty() { lead.to_owned() } else { blank.clone() };
     match value {
@@ -39,29 +39,29 @@ fn write(lines: &mut Vec<Line>, cursor: Cursor, value: &Value) {
             for (index, (key, value)) in map.iter().enumerate() {
                 let start = format!("{}{}:", start(index), format_scalar(&Value::String(key.clone())));
                 let child_path = if place.is_empty() { key.clone() } else { format!("{place}.{key}") };
-                write_member(lines, Cursor { lead: &start, ..cursor }, value, &child_path);
+                append_value_after_key_or_dash(lines, YamlCursor { prefix: &start, ..cursor }, value, &child_path);
             }
         }
         Value::Array(list) => {
             for (index, value) in list.iter().enumerate() {
                 let name = value.get("name").and_then(Value::as_str).map_or_else(|| index.to_string(), str::to_owned);
                 let start = format!("{}-", start(index));
-                if is_block(value) {
+                if is_non_empty_map_or_list(value) {
                     let (lead, place) = (format!("{start} "), format!("{place}[{name}]"));
-                    write(lines, Cursor { lead: &lead, indent: indent + 2, place: &place }, value);
+                    append_yaml_lines(lines, YamlCursor { prefix: &lead, indent: indent + 2, path: &place }, value);
                 } else {
-                    write_member(lines, Cursor { lead: &start, ..cursor }, value, place);
+                    append_value_after_key_or_dash(lines, YamlCursor { prefix: &start, ..cursor }, value, place);
                 }
             }
         }
-        _ => write_member(lines, cursor, value, place),
+        _ => append_value_after_key_or_dash(lines, cursor, value, place),
     }
 }
 
 /// Appends the YAML lines of a value that follows a key or a list dash.
-fn write_member(lines: &mut Vec<Line>, cursor: Cursor, value: &Value, child_path: &str) {
-    let Cursor { lead: start, indent, path: place } = cursor;
-    let mut push = |text: String, place: &str| lines.push(Line { text, place: place.to_owned() });
+fn append_value_after_key_or_dash(lines: &mut Vec<YamlLine>, cursor: YamlCursor, value: &Value, child_path: &str) {
+    let YamlCursor { prefix: start, indent, path: place } = cursor;
+    let mut push = |text: String, place: &str| lines.push(YamlLine { text, path: place.to_owned() });
     match value {
         Value::String(text) if text.contains('\n') => {
             push(format!("{start} {}", if text.ends_with('\n') { "|" } else { "|-" }), place);
@@ -69,15 +69,15 @@ fn write_member(lines: &mut Vec<Line>, cursor: Cursor, value: &Value, child_path
                 push(format!("{}{line}", " ".repeat(indent + 2)).trim_end().to_owned(), child_path);
             }
         }
-        _ if is_block(value) => {
+        _ if is_non_empty_map_or_list(value) => {
             push(start.to_owned(), place);
-            write(lines, Cursor { lead: "", indent: indent + 2, place: child_path }, value);
+            append_yaml_lines(lines, YamlCursor { prefix: "", indent: indent + 2, path: child_path }, value);
         }
         _ => push(format!("{start} {}", format_scalar(value)), place),
     }
 }
 
-fn is_block(value: &Value) -> bool {
+fn is_non_empty_map_or_list(value: &Value) -> bool {
     match value {
         Value::Object(map) => !map.is_empty(),
         Value::Array(list) => !list.is_empty(),
@@ -104,7 +104,7 @@ mod tests {
     use serde_json::json;
 
     fn format_yaml(value: &Value) -> String {
-        lines(value).into_iter().map(|line| line.text + "\n").collect()
+        to_yaml_lines(value).into_iter().map(|line| line.text + "\n").collect()
     }
 
     #[test]
@@ -128,8 +128,8 @@ mod tests {
     #[test]
     fn includes_the_container_name_in_the_path_of_a_line() {
         let object = json!({"containers": [{"name": "redis", "limits": {"memory": "1Gi"}}]});
-        let lines = lines(&object);
+        let lines = to_yaml_lines(&object);
         assert_eq!(lines.last().unwrap().text, "      memory: 1Gi");
-        assert_eq!(lines.last().unwrap().place, "containers[redis].limits");
+        assert_eq!(lines.last().unwrap().path, "containers[redis].limits");
     }
 }

@@ -9,29 +9,29 @@ use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
 /// policies. Each string of options starts with a space, or is empty.
 #[derive(Debug, Default)]
-pub(crate) struct Commands {
+pub(crate) struct SuggestedCommandBuilder {
     /// The options that selected the cluster, which kubectl accepts too.
-    pub(crate) cluster: String,
+    pub(crate) cluster_options: String,
     /// The option that selects the audit's input: `--from-dump` with its paths, or `--live`.
-    pub(crate) source: String,
+    pub(crate) source_options: String,
     /// The values of `--live-address`.
-    pub(crate) addresses: Vec<String>,
+    pub(crate) live_addresses: Vec<String>,
     /// The options that chose the policies.
-    pub(crate) policies: String,
+    pub(crate) policy_options: String,
     /// The options that log in to running servers.
-    pub(crate) login: String,
+    pub(crate) login_options: String,
     /// The audit's TLS settings, written as options of `redis-cli`.
-    pub(crate) tls: String,
-    pub(crate) password: OwnPassword,
+    pub(crate) tls_options: String,
+    pub(crate) password: LocalPasswordSource,
     /// True if a cluster was audited without `--logs`.
-    pub(crate) offers_logs: bool,
+    pub(crate) should_suggest_logs: bool,
     /// True if `-n` selected the namespaces, so that a command with `-A` would cover more than the audit did.
-    pub(crate) names_namespaces: bool,
+    pub(crate) has_namespace_filter: bool,
 }
 
 /// The place on the user's machine from which the audit took the default user's password.
 #[derive(Debug, Default)]
-pub(crate) enum OwnPassword {
+pub(crate) enum LocalPasswordSource {
     /// The environment variable `REDISCLI_AUTH`, which `redis-cli` reads too.
     Variable,
     File(String),
@@ -39,18 +39,29 @@ pub(crate) enum OwnPassword {
     Unknown,
 }
 
-impl Commands {
-    pub(super) fn adopt(&self, workloads: &[&ObjectRef]) -> String {
-        self.repeat_for(workloads, "plimsoll adopt", &format!("{}{}{}", self.login, self.cluster, self.policies))
+impl SuggestedCommandBuilder {
+    pub(super) fn format_adopt_command(&self, workloads: &[&ObjectRef]) -> String {
+        self.format_command_for_workloads(
+            workloads,
+            "plimsoll adopt",
+            &format!("{}{}{}", self.login_options, self.cluster_options, self.policy_options),
+        )
     }
 
-    pub(super) fn audit(&self, workload: &ObjectRef) -> String {
-        format!("plimsoll audit{}{}{}{}", select(&[workload]), self.cluster, self.policies, self.source_of(&[workload]))
+    pub(super) fn format_audit_command(&self, workload: &ObjectRef) -> String {
+        format!(
+            "plimsoll audit{}{}{}{}",
+            format_arguments_selecting(&[workload]),
+            self.cluster_options,
+            self.policy_options,
+            self.format_audit_input_options(&[workload])
+        )
     }
 
-    pub(super) fn audit_rule(&self, workloads: &[&ObjectRef], rule: &str) -> String {
-        let (Self { cluster, policy_options: policies, .. }, source) = (self, self.source_of(workloads));
-        self.repeat_for(
+    pub(super) fn format_audit_command_for_rule(&self, workloads: &[&ObjectRef], rule: &str) -> String {
+        let (Self { cluster_options: cluster, policy_options: policies, .. }, source) =
+            (self, self.format_audit_input_options(workloads));
+        self.format_command_for_workloads(
             workloads,
             "plimsoll audit",
             &format!(" --rule {}{cluster}{policies}{source}", quote_for_shell(rule)),
@@ -59,58 +70,68 @@ impl Commands {
 
     /// Returns the `source` option plus a `--live-address` for each of `workloads` that has one. The addresses of other
     /// workloads are omitted, since the command would reject them.
-    fn source_of(&self, workloads: &[&ObjectRef]) -> String {
-        let mut options = vec![self.source.clone()];
-        for address in &self.addresses {
+    fn format_audit_input_options(&self, workloads: &[&ObjectRef]) -> String {
+        let mut options = vec![self.source_options.clone()];
+        for address in &self.live_addresses {
             let name = address.split('=').next().and_then(|workload| workload.rsplit('/').next());
             if workloads.iter().any(|workload| name == Some(workload.name.as_str())) {
                 options.push(format!(" --live-address {}", quote_for_shell(address)));
             }
         }
-        if options.len() > 1 && !self.source.ends_with(&self.login) {
-            options.push(self.login.clone());
+        if options.len() > 1 && !self.source_options.ends_with(&self.login_options) {
+            options.push(self.login_options.clone());
         }
         options.concat()
     }
 
     /// Returns one command that covers all `workloads`, or one command for each namespace if `-n` selected the
     /// namespaces.
-    fn repeat_for(&self, workloads: &[&ObjectRef], command: &str, options: &str) -> String {
+    fn format_command_for_workloads(&self, workloads: &[&ObjectRef], command: &str, options: &str) -> String {
         let mut groups: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
         for workload in workloads {
-            let namespace = if self.names_namespaces { workload.namespace.as_str() } else { "" };
+            let namespace = if self.has_namespace_filter { workload.namespace.as_str() } else { "" };
             groups.entry(namespace).or_default().push(workload);
         }
         let commands: Vec<String> =
-            groups.values().map(|group| format!("{command}{}{options}", select(group))).collect();
+            groups.values().map(|group| format!("{command}{}{options}", format_arguments_selecting(group))).collect();
         commands.join("; ")
     }
 
-    pub(super) fn audit_live(&self, workload: &ObjectRef) -> String {
-        if self.source_of(&[workload]) != self.source {
-            return self.audit(workload);
+    pub(super) fn format_live_audit_command(&self, workload: &ObjectRef) -> String {
+        if self.format_audit_input_options(&[workload]) != self.source_options {
+            return self.format_audit_command(workload);
         }
-        format!("plimsoll audit{} --live{}{}{}", select(&[workload]), self.login, self.cluster, self.policies)
+        format!(
+            "plimsoll audit{} --live{}{}{}",
+            format_arguments_selecting(&[workload]),
+            self.login_options,
+            self.cluster_options,
+            self.policy_options
+        )
     }
 
-    pub(super) fn kubectl(&self, verb: &str, object: &ObjectRef) -> String {
-        format!("kubectl {verb}{}{}", select(&[object]), self.cluster)
+    pub(super) fn format_kubectl_command(&self, verb: &str, object: &ObjectRef) -> String {
+        format!("kubectl {verb}{}{}", format_arguments_selecting(&[object]), self.cluster_options)
     }
 
     /// Returns the `kubectl logs` command for a container that crashed or that a probe killed; `None` for other or past
     /// incidents.
-    pub(super) fn logs(&self, incident: &Incident) -> Option<String> {
+    pub(super) fn format_kubectl_logs_command(&self, incident: &Incident) -> Option<String> {
         if !incident.is_current || !matches!(incident.kind, IncidentKind::Crashed | IncidentKind::ProbeKilled) {
             return None;
         }
         let pod = ObjectRef::new("v1", "Pod", &incident.workload.namespace, incident.pods.first()?);
         let run = if incident.restarts > 0 { " --previous" } else { "" };
-        Some(format!("{} -c {}{run}", self.kubectl("logs", &pod), quote_for_shell(incident.container.as_ref()?)))
+        Some(format!(
+            "{} -c {}{run}",
+            self.format_kubectl_command("logs", &pod),
+            quote_for_shell(incident.container.as_ref()?)
+        ))
     }
 }
 
 /// Returns the narrowest arguments that select all `objects`: `KIND/NAME`, `-n NAMESPACE` or `-A`.
-fn select(objects: &[&ObjectRef]) -> String {
+fn format_arguments_selecting(objects: &[&ObjectRef]) -> String {
     let Some(first) = objects.first() else { return String::new() };
     if objects.iter().any(|object| object.namespace != first.namespace) {
         return " -A".to_owned();
@@ -123,13 +144,13 @@ fn select(objects: &[&ObjectRef]) -> String {
     // A custom resource is named with its API group, since another kind may have the same name.
     let kind = match Kind::of(first).filter(|kind| kind.is_defined_by_crd()) {
         Some(kind) => format!("{}.{}", kind.plural, kind.group()),
-        None => short_kind(first),
+        None => kubectl_short_kind(first),
     };
     format!(" {}{namespace}", quote_for_shell(&format!("{kind}/{}", first.name)))
 }
 
 /// Returns the kind of an object as users type it for kubectl, such as `sts`.
-pub(in crate::report) fn short_kind(object: &ObjectRef) -> String {
+pub(in crate::report) fn kubectl_short_kind(object: &ObjectRef) -> String {
     match Kind::of(object) {
         Some(kind) if kind.group() == "apps" && !kind.short.is_empty() => kind.short.to_owned(),
         _ => object.kind.to_lowercase(),

@@ -12,23 +12,23 @@ use crate::rules::{Harm, OutageCause};
 
 /// The runtime facts of a workload, which its Pod template does not show.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct WorkloadHistory {
     /// The incidents of the workload, the worst first.
     pub(crate) incidents: Vec<Incident>,
-    pub(crate) adoption: Adoption,
+    pub(crate) adoption: AdoptionState,
     /// The verdict on the running servers; `None` unless they were queried and this workload leads their set.
     pub(crate) verdict: Option<Verdict>,
 }
 
 /// The progress of `plimsoll adopt` on a workload.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Adoption {
+pub(crate) enum AdoptionState {
     #[default]
     None,
     /// The workload has the annotation `plimsoll.dev/adopt`.
-    Marked,
+    Annotated,
     /// `adopt --now` set a maxmemory on all running servers, and no server has started since.
-    Bounded,
+    MaxmemorySet,
 }
 
 /// An event, such as an OOM kill, that has happened to one or more Pods of a workload.
@@ -55,11 +55,11 @@ pub(crate) struct Incident {
     pub(crate) is_current: bool,
     /// The category of the reason that Kubernetes gives for a Pod that is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) obstacle: Option<Obstacle>,
+    pub(crate) obstacle: Option<ReadinessBlocker>,
     /// The time since which too few Pods have been ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<Timestamp>,
-    pub(crate) likely_cause: Option<Cause>,
+    pub(crate) likely_cause: Option<LikelyCause>,
     /// A description of the incident's cause, if that cause is not a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) explanation: Option<String>,
@@ -70,7 +70,7 @@ pub(crate) struct Incident {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log_command: Option<String>,
     #[serde(skip)]
-    pub(crate) cure: Option<Cure>,
+    pub(crate) recovery: Option<Cure>,
     /// The kind of harm that a finding's rule must lead to for the finding to be a possible cause of this incident.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
@@ -95,7 +95,7 @@ pub(crate) enum IncidentKind {
 /// The step at which a workload fails to get a ready Pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Obstacle {
+pub(crate) enum ReadinessBlocker {
     Node,
     Operator,
     Creation,
@@ -107,7 +107,7 @@ pub(crate) enum Obstacle {
     Unknown,
 }
 
-impl Obstacle {
+impl ReadinessBlocker {
     /// Returns the name of this blocker in JSON and in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -126,7 +126,7 @@ impl Obstacle {
 
 /// The finding that explains an incident.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Cause {
+pub(crate) struct LikelyCause {
     pub(crate) rule: String,
     pub(crate) fingerprint: String,
     pub(crate) message: String,
@@ -154,13 +154,13 @@ impl Incident {
             explanation: None,
             fault: None,
             log_command: None,
-            cure: None,
+            recovery: None,
             harm: None,
         }
     }
 
     /// Returns a label of a few words for this incident, such as `OOMKilled earlier`.
-    pub(crate) fn label(&self) -> &'static str {
+    pub(crate) fn short_label(&self) -> &'static str {
         match self.kind {
             IncidentKind::OomKilled if self.is_current => "OOMKilled",
             IncidentKind::OomKilled => "OOMKilled earlier",
@@ -186,7 +186,7 @@ impl Incident {
     }
 
     /// Returns true if this incident gives its workload the risk `Dying`. A mere lack of some ready Pods does not.
-    pub(crate) fn is_deadly(&self) -> bool {
+    pub(crate) fn is_outage_or_recent_crash(&self) -> bool {
         let still_serves =
             matches!(self.kind, IncidentKind::NotReady | IncidentKind::Degraded | IncidentKind::WithoutMaxmemory);
         self.is_down || (self.is_current && !still_serves)
@@ -197,7 +197,7 @@ impl Incident {
     }
 
     /// Returns the incident's message, followed by its explanation if it has one.
-    pub(crate) fn describe(&self) -> String {
+    pub(crate) fn message_with_explanation(&self) -> String {
         match &self.explanation {
             Some(explanation) => format!("{}; {explanation}", self.message),
             None => self.message.clone(),
@@ -205,7 +205,7 @@ impl Incident {
     }
 
     /// Returns true if this incident is of `kind`, and lists Pods that lack the template's maxmemory.
-    pub(crate) fn has_unbounded_pods(&self, kind: IncidentKind) -> bool {
+    pub(crate) fn is_kind_with_pods_lacking_maxmemory(&self, kind: IncidentKind) -> bool {
         self.kind == kind && !self.pods.is_empty()
     }
 }
@@ -230,20 +230,20 @@ pub(in crate::report) fn is_outage<'a>(
 
 #[cfg(test)]
 mod tests {
-    use super::Obstacle;
+    use super::ReadinessBlocker;
 
     #[test]
     fn uses_the_same_blocker_names_in_metrics_and_json() {
         for blocker in [
-            Obstacle::Node,
-            Obstacle::Operator,
-            Obstacle::Creation,
-            Obstacle::Volume,
-            Obstacle::Scheduling,
-            Obstacle::Container,
-            Obstacle::Probe,
-            Obstacle::Termination,
-            Obstacle::Unknown,
+            ReadinessBlocker::Node,
+            ReadinessBlocker::Operator,
+            ReadinessBlocker::Creation,
+            ReadinessBlocker::Volume,
+            ReadinessBlocker::Scheduling,
+            ReadinessBlocker::Container,
+            ReadinessBlocker::Probe,
+            ReadinessBlocker::Termination,
+            ReadinessBlocker::Unknown,
         ] {
             assert_eq!(serde_json::json!(blocker), blocker.name());
         }

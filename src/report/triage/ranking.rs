@@ -10,8 +10,8 @@ use crate::kubernetes::ObjectRef;
 #[derive(Debug, Default)]
 pub(crate) struct Triage {
     /// The risk assessment of each workload, in the order of the report's workloads.
-    pub(super) assessed: Vec<Assessed>,
-    pub(crate) steps: Vec<NextStep>,
+    pub(super) assessments: Vec<RiskAssessment>,
+    pub(crate) steps: Vec<AuditNextStep>,
     /// The rules that `--rule` selected; empty for all rules.
     pub(crate) rules: Vec<String>,
 }
@@ -19,7 +19,7 @@ pub(crate) struct Triage {
 /// The risk level of a workload. The worst variant comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Risk {
+pub(crate) enum WorkloadRisk {
     /// No Pod is ready, a container is down or was killed within a day, or a server refuses commands.
     Dying,
     /// The server is reachable from outside the cluster without a password.
@@ -41,23 +41,23 @@ pub(crate) enum Risk {
 
 /// The risk of a workload with its reasons.
 #[derive(Debug)]
-pub(crate) struct Assessed {
-    pub(crate) risk: Risk,
+pub(crate) struct RiskAssessment {
+    pub(crate) risk: WorkloadRisk,
     pub(crate) incidents: Vec<Incident>,
     pub(crate) verdict: Option<Verdict>,
-    pub(crate) growth: Growth,
+    pub(crate) growth: DataGrowthOutlook,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
-    pub(crate) fill: Option<u64>,
+    pub(crate) memory_usage_percent: Option<u64>,
     /// A description of the workload's memory problem; empty if there is none.
-    pub(crate) memory: String,
+    pub(crate) memory_problem: String,
     /// False if the workload has no finding of the rules that `--rule` selected.
     pub(crate) is_shown: bool,
     /// The numbers of the workload's high, medium and low findings.
-    pub(super) counts: [usize; 3],
+    pub(super) finding_counts: [usize; 3],
 }
 
-impl Risk {
-    pub(crate) fn words(self) -> &'static str {
+impl WorkloadRisk {
+    pub(crate) fn display_label(self) -> &'static str {
         match self {
             Self::Dying => "dying now",
             Self::Open => "open",
@@ -74,28 +74,28 @@ impl Risk {
 /// The outlook for a workload as its data grows: either a maxmemory stops the growth in time, or the reason why none
 /// does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Growth {
+pub(crate) enum DataGrowthOutlook {
     /// No OOM kill is expected: a maxmemory stops the growth in time, or the facts are unknown, or no server runs.
-    Stops,
+    Bounded,
     /// Only the running servers have a maxmemory that fits, so a restart loses it. The size is known if they were
     /// queried.
-    StopsUntilRestart(Option<u64>),
+    BoundedUntilRestart(Option<u64>),
     /// The configuration has no maxmemory.
     Unbounded,
     /// The maxmemory is too large for the memory limit.
-    Overfull,
+    MaxmemoryTooLarge,
     /// The Pod template has a maxmemory that Pods of an older revision lack.
-    OldPods,
+    OldPodsUnbounded,
     /// The plan has a maxmemory that some Pods did not get.
-    UnplannedPods,
+    PodsMissedPlan,
     /// A running server is near its memory limit, or has lost its configured maxmemory.
-    Measured,
+    RunningServerAtRisk,
 }
 
 /// A step that an audit recommends, with its command.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct NextStep {
-    pub(crate) risk: Risk,
+pub(crate) struct AuditNextStep {
+    pub(crate) risk: WorkloadRisk,
     pub(crate) message: String,
     /// The shell command for the step; empty if the step needs a decision by the user.
     pub(crate) command: String,

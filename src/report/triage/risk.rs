@@ -2,18 +2,21 @@
 
 use std::cmp::Reverse;
 
-use super::causes::{find_cause, find_high, list_known};
-use super::growth::measure_fill;
-use super::incident::{Adoption, History, Incident, IncidentKind, is_outage};
-use super::ranking::{Assessed, Growth, Risk};
+use super::causes::{find_high_severity_finding, find_likely_cause, list_unsuppressed_known_findings};
+use super::growth::highest_memory_usage_percent_if_at_least_half;
+use super::incident::{AdoptionState, Incident, IncidentKind, WorkloadHistory, is_outage};
+use super::ranking::{DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use crate::diagnosis::Diagnosis;
 use crate::report::CheckedWorkload;
 use crate::rules::{self, Harm, Severity};
 
-impl Risk {
+impl WorkloadRisk {
     /// Returns this risk, raised if `findings` (rule id and severity) include a high one. Both audits and manifest
     /// checks use this.
-    pub(in crate::report) fn with_findings<'a>(self, findings: impl Iterator<Item = (&'a str, Severity)>) -> Self {
+    pub(in crate::report) fn raise_for_high_severity_findings<'a>(
+        self,
+        findings: impl Iterator<Item = (&'a str, Severity)>,
+    ) -> Self {
         let mut risk = self;
         for (rule, _) in findings.filter(|(_, severity)| *severity == Severity::High && self != Self::Idle) {
             let is_open = rules::entry(rule).is_some_and(|entry| entry.traits.harm == Some(Harm::Intrusion));
@@ -23,57 +26,74 @@ impl Risk {
     }
 }
 
-impl Assessed {
+impl RiskAssessment {
     /// Assesses the risk of a workload. `rollout_adds_maxmemory` is true if its next rollout adds a maxmemory.
-    pub(super) fn new(checked: &CheckedWorkload, history: History, rollout_adds_maxmemory: bool) -> Self {
+    pub(super) fn new(checked: &CheckedWorkload, history: WorkloadHistory, rollout_adds_maxmemory: bool) -> Self {
         let workload = &checked.workload;
-        let (growth, fill) = (Growth::of(checked, &history), measure_fill(workload));
-        let History { mut incidents, adoption, mut verdict } = history;
+        let (growth, fill) = (
+            DataGrowthOutlook::for_workload(checked, &history),
+            highest_memory_usage_percent_if_at_least_half(workload),
+        );
+        let WorkloadHistory { mut incidents, adoption, mut verdict } = history;
         // The audit connects by another route than clients do, so a finding that blocks clients makes the verdict
         // worse.
-        if let (Some(verdict), Some(finding)) = (&mut verdict, find_high(checked, Harm::Unreachable)) {
+        if let (Some(verdict), Some(finding)) = (&mut verdict, find_high_severity_finding(checked, Harm::Unreachable)) {
             verdict.worsen(&Diagnosis::unknown(format!(
                 "it takes writes, but clients may not get through: see {}",
                 finding.rule
             )));
         }
         for incident in &mut incidents {
-            incident.likely_cause = find_cause(checked, incident);
+            incident.likely_cause = find_likely_cause(checked, incident);
         }
-        let counts = [Severity::High, Severity::Medium, Severity::Low]
-            .map(|severity| list_known(checked).filter(|finding| finding.severity == severity).count());
+        let counts = [Severity::High, Severity::Medium, Severity::Low].map(|severity| {
+            list_unsuppressed_known_findings(checked).filter(|finding| finding.severity == severity).count()
+        });
         let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
             || (workload.is_dragonfly() && !workload.unknown.is_empty())
             || workload
                 .servers()
                 .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
-        let risk = if incidents.iter().any(Incident::is_deadly) || find_high(checked, Harm::Outage).is_some() {
-            Risk::Dying
+        let risk = if incidents.iter().any(Incident::is_outage_or_recent_crash)
+            || find_high_severity_finding(checked, Harm::Outage).is_some()
+        {
+            WorkloadRisk::Dying
         } else if workload.replicas.value() == Some(&0) {
-            Risk::Idle
-        } else if growth.is_deadly() {
-            Risk::WillDie
-        } else if growth != Growth::Stops {
-            Risk::UntilRestart
+            WorkloadRisk::Idle
+        } else if growth.leads_to_oom_kill() {
+            WorkloadRisk::WillDie
+        } else if growth != DataGrowthOutlook::Bounded {
+            WorkloadRisk::UntilRestart
         } else if !incidents.is_empty() {
-            Risk::Endangered
+            WorkloadRisk::Endangered
         } else if is_unseen {
-            Risk::Unknown
+            WorkloadRisk::Unknown
         } else {
-            Risk::Low
+            WorkloadRisk::Low
         };
-        let risk = risk.with_findings(list_known(checked).map(|finding| (finding.rule.as_str(), finding.severity)));
-        let mut memory = growth.describe(workload);
+        let risk = risk.raise_for_high_severity_findings(
+            list_unsuppressed_known_findings(checked).map(|finding| (finding.rule.as_str(), finding.severity)),
+        );
+        let mut memory = growth.describe_memory_problem(workload);
         if let Some(fill) = fill
-            && growth.is_deadly()
+            && growth.leads_to_oom_kill()
         {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
-        memory.push_str(describe_future(growth, adoption, rollout_adds_maxmemory));
-        Self { risk, incidents, verdict, growth, fill, memory_problem: memory, is_shown: true, counts }
+        memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
+        Self {
+            risk,
+            incidents,
+            verdict,
+            growth,
+            memory_usage_percent: fill,
+            memory_problem: memory,
+            is_shown: true,
+            finding_counts: counts,
+        }
     }
 
-    fn is_not_serving(&self) -> bool {
+    fn has_not_serving_incident(&self) -> bool {
         self.incidents.iter().any(|incident| incident.kind == IncidentKind::NotServing)
     }
 
@@ -83,26 +103,36 @@ impl Assessed {
     }
 
     /// Returns a sort key that is lowest for the most urgent workload.
-    pub(super) fn rank(&self, checked: &CheckedWorkload) -> impl Ord + use<> {
-        let is_fatal = self.risk == Risk::Dying
+    pub(super) fn most_urgent_first_sort_key(&self, checked: &CheckedWorkload) -> impl Ord + use<> {
+        let is_fatal = self.risk == WorkloadRisk::Dying
             || self.incidents.iter().any(|incident| incident.is_current)
-            || (self.risk != Risk::Idle && checked.find_fatal().is_some());
+            || (self.risk != WorkloadRisk::Idle && checked.find_fatal_finding().is_some());
         let is_down = self.incidents.iter().any(|incident| incident.is_down);
         let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
         let restarts = self.incidents.iter().map(|incident| incident.restarts).max();
-        let fill = self.fill.filter(|_| self.growth.is_deadly());
-        (!is_fatal, self.risk, Reverse((self.is_not_serving(), is_down, was_oom_killed, fill, restarts, self.counts)))
+        let fill = self.memory_usage_percent.filter(|_| self.growth.leads_to_oom_kill());
+        (
+            !is_fatal,
+            self.risk,
+            Reverse((self.has_not_serving_incident(), is_down, was_oom_killed, fill, restarts, self.finding_counts)),
+        )
     }
 }
 
 /// Returns a clause on how a restart and a rollout affect a workload's maxmemory; empty if neither matters.
-fn describe_future(growth: Growth, adoption: Adoption, rollout_adds_maxmemory: bool) -> &'static str {
+fn describe_effect_of_restart_on_maxmemory(
+    growth: DataGrowthOutlook,
+    adoption: AdoptionState,
+    rollout_adds_maxmemory: bool,
+) -> &'static str {
     match growth {
-        Growth::StopsUntilRestart(_) if rollout_adds_maxmemory => {
+        DataGrowthOutlook::BoundedUntilRestart(_) if rollout_adds_maxmemory => {
             "; a Pod that restarts loses it, until the next rollout through the webhook writes it into the template"
         }
-        Growth::StopsUntilRestart(_) => "; a Pod that restarts loses it, unless the Pod's configuration has it",
-        Growth::Unbounded if rollout_adds_maxmemory && adoption != Adoption::None => {
+        DataGrowthOutlook::BoundedUntilRestart(_) => {
+            "; a Pod that restarts loses it, unless the Pod's configuration has it"
+        }
+        DataGrowthOutlook::Unbounded if rollout_adds_maxmemory && adoption != AdoptionState::None => {
             "; it is adopted, so its next rollout through the webhook sets one, but a restart of a Pod does not"
         }
         _ => "",

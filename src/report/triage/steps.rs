@@ -2,39 +2,46 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::causes::{find_high, harm_of, list_known};
-use super::commands::Commands;
-use super::incident::{Incident, IncidentKind, Obstacle};
-use super::ranking::{Assessed, Growth, NextStep, Risk};
+use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppressed_known_findings};
+use super::commands::SuggestedCommandBuilder;
+use super::incident::{Incident, IncidentKind, ReadinessBlocker};
+use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use crate::diagnosis::{Cure, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
-use crate::report::page::counted;
+use crate::report::page::format_count_with_noun;
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
 use crate::workload::ADDRESS_ONLY_KIND;
 
 const MAX_STEPS: usize = 5;
 /// The percentage of its memory limit above which a server counts as nearly full, and is highlighted in the next steps.
-const NEARLY_FULL: u64 = 75;
+const NEARLY_FULL_PERCENT: u64 = 75;
 /// Advice for Helm 4: a change by kubectl takes field ownership from Helm, even if Git later gets the same value.
-const CONFLICTS: &str = "use --force-conflicts when Helm 4 reports a conflict";
+const HELM_CONFLICT_ADVICE: &str = "use --force-conflicts when Helm 4 reports a conflict";
 
 /// A workload with its risk assessment.
 #[derive(Clone, Copy)]
-pub(super) struct Subject<'a> {
-    pub(super) reported: &'a CheckedWorkload,
-    pub(super) assessed: &'a Assessed,
+pub(super) struct TriagedWorkload<'a> {
+    pub(super) checked: &'a CheckedWorkload,
+    pub(super) assessment: &'a RiskAssessment,
 }
 
 /// Chooses up to `MAX_STEPS` next steps for `workloads`, which are sorted with the worst first.
-pub(super) fn choose_steps(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
-    let mut dying: Vec<NextStep> = workloads.iter().flat_map(|workload| workload.stop_dying(commands)).collect();
-    dying.extend(workloads.iter().filter_map(|workload| workload.check_silence(commands)));
-    let named: Vec<Subject> = workloads.iter().copied().filter(Subject::has_workload).collect();
+pub(super) fn choose_next_steps(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Vec<AuditNextStep> {
+    let mut dying: Vec<AuditNextStep> =
+        workloads.iter().flat_map(|workload| workload.list_steps_for_current_failures(commands)).collect();
+    dying.extend(workloads.iter().filter_map(|workload| workload.find_step_for_unresponsive_server(commands)));
+    let named: Vec<TriagedWorkload> =
+        workloads.iter().copied().filter(TriagedWorkload::has_kubernetes_object).collect();
     let workloads = named.as_slice();
-    let open: Vec<NextStep> = workloads.iter().filter_map(|workload| workload.close(commands)).collect();
-    let fatal: Vec<NextStep> = workloads.iter().filter_map(|workload| workload.fix_fatal(commands)).collect();
-    let tiers = [dying, fatal, open, bound_memory(workloads, commands)];
+    let open: Vec<AuditNextStep> =
+        workloads.iter().filter_map(|workload| workload.find_step_for_exposed_server(commands)).collect();
+    let fatal: Vec<AuditNextStep> =
+        workloads.iter().filter_map(|workload| workload.find_step_for_fatal_finding(commands)).collect();
+    let tiers = [dying, fatal, open, list_steps_to_prevent_oom_kills(workloads, commands)];
     let mut later_tiers = tiers.iter().filter(|tier| !tier.is_empty()).count();
     let mut steps = Vec::new();
     for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
@@ -49,32 +56,32 @@ pub(super) fn choose_steps(workloads: &[Subject], commands: &Commands) -> Vec<Ne
         }
         steps.extend(tier);
     }
-    steps.extend(keep_bounds(workloads, commands));
-    steps.extend(workloads.iter().find_map(|workload| workload.spread(commands)));
-    steps.extend(fix_common_findings(workloads, commands));
+    steps.extend(find_step_to_make_maxmemory_permanent(workloads, commands));
+    steps.extend(workloads.iter().find_map(|workload| workload.find_step_for_sentinels_on_one_node(commands)));
+    steps.extend(list_steps_for_remaining_high_findings(workloads, commands));
     steps.truncate(MAX_STEPS);
     steps
 }
 
-impl Subject<'_> {
-    fn object(&self) -> &ObjectRef {
-        &self.reported.workload.object
+impl TriagedWorkload<'_> {
+    fn object_ref(&self) -> &ObjectRef {
+        &self.checked.workload.object
     }
 
-    fn step(&self, risk: Risk, advice: &str, command: String) -> NextStep {
-        let message = format!("{}: {advice}", self.reported.title());
-        NextStep { risk, message, command, workloads: vec![self.object().clone()] }
+    fn new_step(&self, risk: WorkloadRisk, advice: &str, command: String) -> AuditNextStep {
+        let message = format!("{}: {advice}", self.checked.display_name());
+        AuditNextStep { risk, message, command, workloads: vec![self.object_ref().clone()] }
     }
 
     /// Returns false for a server that was audited without a Kubernetes workload, which only `redis-cli` can address.
-    fn has_workload(&self) -> bool {
-        self.object().kind != ADDRESS_ONLY_KIND
+    fn has_kubernetes_object(&self) -> bool {
+        self.object_ref().kind != ADDRESS_ONLY_KIND
     }
 
-    fn stop_dying(&self, commands: &Commands) -> Vec<NextStep> {
+    fn list_steps_for_current_failures(&self, commands: &SuggestedCommandBuilder) -> Vec<AuditNextStep> {
         let mut current: Vec<&Incident> =
-            self.assessed.incidents.iter().filter(|incident| incident.is_current).collect();
-        current.retain(|incident| self.has_workload() || incident.cure.is_some());
+            self.assessment.incidents.iter().filter(|incident| incident.is_current).collect();
+        current.retain(|incident| self.has_kubernetes_object() || incident.recovery.is_some());
         // A `NotServing` incident sorts last, so that a Pod's incident decides the step, if it has no recovery or if
         // the server is killed each time it loads its data.
         let is_killed = current.iter().any(|incident| {
@@ -83,127 +90,157 @@ impl Subject<'_> {
         });
         current.sort_by_key(|incident| {
             incident.kind == IncidentKind::NotServing
-                && (incident.cure.is_none() || (is_killed && incident.fault == Some(OutageCause::Loading)))
+                && (incident.recovery.is_none() || (is_killed && incident.fault == Some(OutageCause::Loading)))
         });
         let Some((first, others)) = current.split_first() else {
-            let finding = find_high(self.reported, Harm::Outage).filter(|_| self.has_workload());
-            return Vec::from_iter(
-                finding.map(|finding| self.step(Risk::Dying, &with_fix(finding), commands.audit_live(self.object()))),
-            );
+            let finding =
+                find_high_severity_finding(self.checked, Harm::Outage).filter(|_| self.has_kubernetes_object());
+            return Vec::from_iter(finding.map(|finding| {
+                self.new_step(
+                    WorkloadRisk::Dying,
+                    &format_message_with_fix(finding),
+                    commands.format_live_audit_command(self.object_ref()),
+                )
+            }));
         };
-        let mut steps = vec![self.end_incident(first, commands)];
-        for other in others.iter().filter(|other| other.cure.is_some() && other.fault != first.fault) {
-            steps.push(self.end_incident(other, commands));
+        let mut steps = vec![self.build_step_for_incident(first, commands)];
+        for other in others.iter().filter(|other| other.recovery.is_some() && other.fault != first.fault) {
+            steps.push(self.build_step_for_incident(other, commands));
         }
         steps
     }
 
     /// Returns the step for a server that does not respond; `None` if a current incident already explains that.
-    fn check_silence(&self, commands: &Commands) -> Option<NextStep> {
-        let diagnosis = &self.assessed.verdict.as_ref()?.diagnosis;
+    fn find_step_for_unresponsive_server(&self, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
+        let diagnosis = &self.assessment.verdict.as_ref()?.diagnosis;
         if diagnosis.state != ServingState::Unknown
-            || self.assessed.incidents.iter().any(|incident| incident.is_current)
+            || self.assessment.incidents.iter().any(|incident| incident.is_current)
         {
             return None;
         }
         let cure = diagnosis.cure.as_ref()?;
-        Some(self.step(Risk::Unknown, &cure.advice, commands.write(&cure.actions)))
+        Some(self.new_step(WorkloadRisk::Unknown, &cure.advice, commands.format_actions_as_shell_line(&cure.actions)))
     }
 
-    fn end_incident(&self, incident: &Incident, commands: &Commands) -> NextStep {
-        let (advice, command) = match &incident.cure {
-            Some(cure) => (describe_cure(cure, commands), commands.write(&cure.actions)),
-            None => self.advise(incident, commands),
+    fn build_step_for_incident(&self, incident: &Incident, commands: &SuggestedCommandBuilder) -> AuditNextStep {
+        let (advice, command) = match &incident.recovery {
+            Some(cure) => (describe_recovery(cure, commands), commands.format_actions_as_shell_line(&cure.actions)),
+            None => self.choose_advice_and_command(incident, commands),
         };
-        let risk = if incident.is_deadly() { Risk::Dying } else { Risk::Endangered };
-        self.step(risk, &format!("{}; {advice}", incident.label()), command)
+        let risk = if incident.is_outage_or_recent_crash() { WorkloadRisk::Dying } else { WorkloadRisk::Endangered };
+        self.new_step(risk, &format!("{}; {advice}", incident.short_label()), command)
     }
 
     /// Returns the advice for an incident, and its command.
-    fn advise(&self, incident: &Incident, commands: &Commands) -> (String, String) {
-        let (object, name) = (self.object(), incident.container.as_deref().unwrap_or_default());
+    fn choose_advice_and_command(&self, incident: &Incident, commands: &SuggestedCommandBuilder) -> (String, String) {
+        let (object, name) = (self.object_ref(), incident.container.as_deref().unwrap_or_default());
         let pod = ObjectRef::new("v1", "Pod", &object.namespace, incident.pods.first().map_or("", String::as_str));
-        let container = self.reported.workload.containers.iter().find(|container| container.name == name);
-        let is_unbounded = self.assessed.growth == Growth::Unbounded && container.is_some_and(rules::has_no_maxmemory);
+        let container = self.checked.workload.containers.iter().find(|container| container.name == name);
+        let is_unbounded =
+            self.assessment.growth == DataGrowthOutlook::Unbounded && container.is_some_and(rules::has_no_maxmemory);
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
             (IncidentKind::OomKilled, _) if is_unbounded => {
-                ("measure its data, and give it a maxmemory".to_owned(), commands.adopt(&[object]))
+                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[object]))
             }
-            (_, Some((rule, fix))) => (format!("{rule}: {fix}"), commands.audit_rule(&[object], rule)),
-            (IncidentKind::OomKilled, None) => {
-                ("compare the memory that it uses with its limit".to_owned(), commands.audit_live(object))
+            (_, Some((rule, fix))) => {
+                (format!("{rule}: {fix}"), commands.format_audit_command_for_rule(&[object], rule))
             }
+            (IncidentKind::OomKilled, None) => (
+                "compare the memory that it uses with its limit".to_owned(),
+                commands.format_live_audit_command(object),
+            ),
             (_, None) => {
                 if let Some(command) =
                     incident.log_command.clone().filter(|_| incident.fault != Some(OutageCause::ProbeFailed))
                 {
-                    let offer = if commands.offers_logs { ", or audit again with --logs" } else { "" };
+                    let offer = if commands.should_suggest_logs { ", or audit again with --logs" } else { "" };
                     return (format!("read the log of its last run{offer}"), command);
                 }
                 let described = if incident.pods.is_empty() { object } else { &pod };
-                (advise_on(incident.obstacle).to_owned(), commands.kubectl("describe", described))
+                (
+                    advice_for_blocker(incident.obstacle).to_owned(),
+                    commands.format_kubectl_command("describe", described),
+                )
             }
         }
     }
 
     /// Finds a fatal finding; `None` if the workload is scaled to zero, or is `Dying` and so already has a step.
-    fn find_fatal(&self) -> Option<&Finding> {
-        if matches!(self.assessed.risk, Risk::Dying | Risk::Idle) {
+    fn find_fatal_finding_needing_step(&self) -> Option<&Finding> {
+        if matches!(self.assessment.risk, WorkloadRisk::Dying | WorkloadRisk::Idle) {
             return None;
         }
-        self.reported.find_fatal()
+        self.checked.find_fatal_finding()
     }
 
-    fn fix_fatal(&self, commands: &Commands) -> Option<NextStep> {
-        let finding = self.find_fatal()?;
-        Some(self.step(Risk::Endangered, &with_fix(finding), commands.audit_rule(&[self.object()], &finding.rule)))
+    fn find_step_for_fatal_finding(&self, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
+        let finding = self.find_fatal_finding_needing_step()?;
+        Some(self.new_step(
+            WorkloadRisk::Endangered,
+            &format_message_with_fix(finding),
+            commands.format_audit_command_for_rule(&[self.object_ref()], &finding.rule),
+        ))
     }
 
-    fn close(&self, commands: &Commands) -> Option<NextStep> {
-        if self.assessed.risk == Risk::Idle {
+    fn find_step_for_exposed_server(&self, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
+        if self.assessment.risk == WorkloadRisk::Idle {
             return None;
         }
-        let finding = find_high(self.reported, Harm::Intrusion)?;
-        Some(self.step(Risk::Open, &with_fix(finding), commands.kubectl("edit", &finding.at.object)))
+        let finding = find_high_severity_finding(self.checked, Harm::Intrusion)?;
+        Some(self.new_step(
+            WorkloadRisk::Open,
+            &format_message_with_fix(finding),
+            commands.format_kubectl_command("edit", &finding.at.object),
+        ))
     }
 
-    fn spread(&self, commands: &Commands) -> Option<NextStep> {
-        let mut incidents = self.assessed.incidents.iter();
+    fn find_step_for_sentinels_on_one_node(&self, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
+        let mut incidents = self.assessment.incidents.iter();
         let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
-        let advice = format!("{}; require their Pods to run on different nodes", incident.label());
-        Some(self.step(Risk::Endangered, &advice, commands.kubectl("edit", self.object())))
+        let advice = format!("{}; require their Pods to run on different nodes", incident.short_label());
+        Some(self.new_step(
+            WorkloadRisk::Endangered,
+            &advice,
+            commands.format_kubectl_command("edit", self.object_ref()),
+        ))
     }
 }
 
-fn describe_cure(cure: &Cure, commands: &Commands) -> String {
+fn describe_recovery(cure: &Cure, commands: &SuggestedCommandBuilder) -> String {
     let advice = match &cure.loss {
         Some(loss) => format!("this step can lose data ({loss}): {}", cure.advice),
         None => cure.advice.clone(),
     };
     if !cure.undo.is_empty() {
         return format!(
-            "{advice}; Helm 3 keeps this change, so go back with `{}`, and {CONFLICTS}",
-            commands.write(&cure.undo)
+            "{advice}; Helm 3 keeps this change, so go back with `{}`, and {HELM_CONFLICT_ADVICE}",
+            commands.format_actions_as_shell_line(&cure.undo)
         );
     }
-    if cure.changes_manifest() { format!("{advice}; make the same change in Git, and {CONFLICTS}") } else { advice }
-}
-
-fn advise_on(blocker: Option<Obstacle>) -> &'static str {
-    match blocker {
-        Some(Obstacle::Node) => "check the Pod's node, and force the Pod's deletion only if that machine is off",
-        Some(Obstacle::Operator) => "check that the operator runs, and read its log",
-        Some(Obstacle::Creation) => "satisfy the quota or the admission check that refuses the Pod",
-        Some(Obstacle::Volume) => "make the Pod's volume available",
-        Some(Obstacle::Scheduling) => "add a node that fits, or lower the Pod's demands",
-        Some(Obstacle::Probe) => "read the output of the Pod's probe",
-        Some(Obstacle::Termination) => "check the Pod's finalizers and its node",
-        Some(Obstacle::Container | Obstacle::Unknown) | None => "read the Pod's events",
+    if cure.changes_manifest() {
+        format!("{advice}; make the same change in Git, and {HELM_CONFLICT_ADVICE}")
+    } else {
+        advice
     }
 }
 
-fn with_fix(finding: &Finding) -> String {
+fn advice_for_blocker(blocker: Option<ReadinessBlocker>) -> &'static str {
+    match blocker {
+        Some(ReadinessBlocker::Node) => {
+            "check the Pod's node, and force the Pod's deletion only if that machine is off"
+        }
+        Some(ReadinessBlocker::Operator) => "check that the operator runs, and read its log",
+        Some(ReadinessBlocker::Creation) => "satisfy the quota or the admission check that refuses the Pod",
+        Some(ReadinessBlocker::Volume) => "make the Pod's volume available",
+        Some(ReadinessBlocker::Scheduling) => "add a node that fits, or lower the Pod's demands",
+        Some(ReadinessBlocker::Probe) => "read the output of the Pod's probe",
+        Some(ReadinessBlocker::Termination) => "check the Pod's finalizers and its node",
+        Some(ReadinessBlocker::Container | ReadinessBlocker::Unknown) | None => "read the Pod's events",
+    }
+}
+
+fn format_message_with_fix(finding: &Finding) -> String {
     finding
         .fix
         .as_ref()
@@ -212,38 +249,48 @@ fn with_fix(finding: &Finding) -> String {
 
 /// Returns the steps for servers that will be OOM-killed: one shared step for all workloads without a maxmemory, then
 /// one for each other workload, nearly full ones first.
-fn bound_memory(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
+fn list_steps_to_prevent_oom_kills(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Vec<AuditNextStep> {
     let (mut steps, mut others) = (Vec::new(), Vec::new());
     let mut unbounded = Vec::new();
-    for workload in workloads.iter().filter(|workload| workload.assessed.risk != Risk::Dying) {
-        let Assessed { growth, memory, memory_usage_percent: fill, .. } = workload.assessed;
+    for workload in workloads.iter().filter(|workload| workload.assessment.risk != WorkloadRisk::Dying) {
+        let RiskAssessment { growth, memory_problem: memory, memory_usage_percent: fill, .. } = workload.assessment;
         let command = match growth {
-            Growth::Stops | Growth::StopsUntilRestart(_) => continue,
-            Growth::Unbounded => {
+            DataGrowthOutlook::Bounded | DataGrowthOutlook::BoundedUntilRestart(_) => continue,
+            DataGrowthOutlook::Unbounded => {
                 unbounded.push(*workload);
                 continue;
             }
-            Growth::Overfull => commands.audit(workload.object()),
-            Growth::OldPods | Growth::UnplannedPods | Growth::Measured => commands.audit_live(workload.object()),
+            DataGrowthOutlook::MaxmemoryTooLarge => commands.format_audit_command(workload.object_ref()),
+            DataGrowthOutlook::OldPodsUnbounded
+            | DataGrowthOutlook::PodsMissedPlan
+            | DataGrowthOutlook::RunningServerAtRisk => commands.format_live_audit_command(workload.object_ref()),
         };
-        let tier = if *fill > Some(NEARLY_FULL) { &mut steps } else { &mut others };
-        tier.push(workload.step(Risk::WillDie, memory, command));
+        let tier = if *fill > Some(NEARLY_FULL_PERCENT) { &mut steps } else { &mut others };
+        tier.push(workload.new_step(WorkloadRisk::WillDie, memory, command));
     }
     let plan = "measure the data, and see which maxmemory fits";
-    let fullest = unbounded.iter().max_by_key(|workload| workload.assessed.fill);
+    let fullest = unbounded.iter().max_by_key(|workload| workload.assessment.memory_usage_percent);
     let step = match (unbounded.as_slice(), fullest) {
         ([only], _) => {
-            let advice = format!("{}; {plan}", only.assessed.memory);
-            Some(only.step(Risk::WillDie, &advice, commands.adopt(&[only.object()])))
+            let advice = format!("{}; {plan}", only.assessment.memory_problem);
+            Some(only.new_step(WorkloadRisk::WillDie, &advice, commands.format_adopt_command(&[only.object_ref()])))
         }
         (all, Some(fullest)) => {
-            let urgent = match fullest.assessed.fill.filter(|fill| *fill > NEARLY_FULL) {
-                Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.reported.title()),
+            let urgent = match fullest.assessment.memory_usage_percent.filter(|fill| *fill > NEARLY_FULL_PERCENT) {
+                Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.checked.display_name()),
                 None => String::new(),
             };
-            let message = format!("No maxmemory in {}{urgent}; {plan}", counted(all.len(), "workload"));
-            let objects: Vec<&ObjectRef> = all.iter().map(Subject::object).collect();
-            Some(step_for_all(Risk::WillDie, message, commands.adopt(&objects), &objects))
+            let message = format!("No maxmemory in {}{urgent}; {plan}", format_count_with_noun(all.len(), "workload"));
+            let objects: Vec<&ObjectRef> = all.iter().map(TriagedWorkload::object_ref).collect();
+            Some(new_step_for_workloads(
+                WorkloadRisk::WillDie,
+                message,
+                commands.format_adopt_command(&objects),
+                &objects,
+            ))
         }
         (_, None) => None,
     };
@@ -251,37 +298,55 @@ fn bound_memory(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
     step.into_iter().chain(steps).chain(others).collect()
 }
 
-fn step_for_all(risk: Risk, message: String, command: String, objects: &[&ObjectRef]) -> NextStep {
+fn new_step_for_workloads(
+    risk: WorkloadRisk,
+    message: String,
+    command: String,
+    objects: &[&ObjectRef],
+) -> AuditNextStep {
     let distinct: BTreeSet<&ObjectRef> = objects.iter().copied().collect();
-    NextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
+    AuditNextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
 }
 
-fn keep_bounds(workloads: &[Subject], commands: &Commands) -> Option<NextStep> {
-    let bounded = workloads.iter().filter(|workload| matches!(workload.assessed.growth, Growth::StopsUntilRestart(_)));
-    let objects: Vec<&ObjectRef> = bounded.map(Subject::object).collect();
+fn find_step_to_make_maxmemory_permanent(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    let bounded = workloads
+        .iter()
+        .filter(|workload| matches!(workload.assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)));
+    let objects: Vec<&ObjectRef> = bounded.map(TriagedWorkload::object_ref).collect();
     let message = format!(
         "The maxmemory lasts only until a restart in {}; roll them out through the webhook, or configure it",
-        counted(objects.len(), "workload")
+        format_count_with_noun(objects.len(), "workload")
     );
-    (!objects.is_empty()).then(|| step_for_all(Risk::UntilRestart, message, commands.adopt(&objects), &objects))
+    (!objects.is_empty()).then(|| {
+        new_step_for_workloads(WorkloadRisk::UntilRestart, message, commands.format_adopt_command(&objects), &objects)
+    })
 }
 
 /// Returns a step for each rule with high findings that no other step covers, the most common first.
-fn fix_common_findings(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
+fn list_steps_for_remaining_high_findings(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Vec<AuditNextStep> {
     let mut by_rule: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
-    for workload in workloads.iter().filter(|workload| workload.assessed.risk != Risk::Idle) {
-        let Assessed { growth, incidents, .. } = workload.assessed;
+    for workload in workloads.iter().filter(|workload| workload.assessment.risk != WorkloadRisk::Idle) {
+        let RiskAssessment { growth, incidents, .. } = workload.assessment;
         if incidents.iter().any(|incident| incident.is_current) {
             continue;
         }
-        for finding in list_known(workload.reported).filter(|finding| finding.severity == Severity::High) {
-            let is_covered = match harm_of(finding) {
+        for finding in
+            list_unsuppressed_known_findings(workload.checked).filter(|finding| finding.severity == Severity::High)
+        {
+            let is_covered = match find_harm_of_rule(finding) {
                 Some(Harm::Intrusion | Harm::Outage) => true,
-                Some(Harm::OomKill) => *growth != Growth::Stops,
+                Some(Harm::OomKill) => *growth != DataGrowthOutlook::Bounded,
                 _ => false,
             };
-            if !is_covered && workload.find_fatal().is_none_or(|fatal| fatal.rule != finding.rule) {
-                by_rule.entry(finding.rule.as_str()).or_default().push(workload.object());
+            if !is_covered && workload.find_fatal_finding_needing_step().is_none_or(|fatal| fatal.rule != finding.rule)
+            {
+                by_rule.entry(finding.rule.as_str()).or_default().push(workload.object_ref());
             }
         }
     }
@@ -289,8 +354,13 @@ fn fix_common_findings(workloads: &[Subject], commands: &Commands) -> Vec<NextSt
     for (rule, mut objects) in by_rule {
         objects.dedup();
         let summary = rules::entry(rule).map_or(rule, |entry| entry.info.summary.trim());
-        let message = format!("{summary} ({})", counted(objects.len(), "workload"));
-        steps.push(step_for_all(Risk::Endangered, message, commands.audit_rule(&objects, rule), &objects));
+        let message = format!("{summary} ({})", format_count_with_noun(objects.len(), "workload"));
+        steps.push(new_step_for_workloads(
+            WorkloadRisk::Endangered,
+            message,
+            commands.format_audit_command_for_rule(&objects, rule),
+            &objects,
+        ));
     }
     steps.sort_by_key(|step| std::cmp::Reverse(step.workloads.len()));
     steps

@@ -14,7 +14,7 @@ use crate::manifests::document::Document;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::folder_of;
 use crate::manifests::render::kustomize::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_set};
-use crate::manifests::render::sources::find::find_sources;
+use crate::manifests::render::sources::find::find_manifests_overlays_and_charts;
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::set::{DocumentId, ManifestSet};
@@ -169,7 +169,7 @@ impl PatchedFolder {
         let components = components.iter().filter_map(|component| folder.join(component.value.as_str()?));
         let mut paths: Vec<PathBuf> = components.map(|component| component.real).collect();
         paths.push(folder.real);
-        let bases = find_sources(&paths, &Excludes::default(), boundary).bases();
+        let bases = find_manifests_overlays_and_charts(&paths, &Excludes::default(), boundary).bases();
         paths.extend(bases.iter().filter_map(|file| fs::canonicalize(file).ok()));
         Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets, others })
     }

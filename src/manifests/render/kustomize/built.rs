@@ -135,7 +135,7 @@ impl Overlays {
     }
 
     /// Parses the output of a repeated Kustomize build of `overlay` into a set of manifests.
-    pub(crate) fn read_build(&self, overlay: &Overlay, text: &str) -> ManifestSet {
+    pub(crate) fn parse_build_output(&self, overlay: &Overlay, text: &str) -> ManifestSet {
         let mut set = ManifestSet::of_rendering(text, Origin::new(overlay.anchor.clone()), self.namespace.as_deref());
         set.is_partial = overlay.is_partial.get() == Some(&true);
         set

@@ -44,7 +44,11 @@ pub(crate) struct Sources {
 }
 
 /// Searches paths for manifests, overlays and charts.
-pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
+pub(crate) fn find_manifests_overlays_and_charts(
+    paths: &[PathBuf],
+    excludes: &Excludes,
+    boundary: &Boundary,
+) -> Sources {
     let (mut listing, absent) = search_all(paths, excludes, boundary, true);
     let (kustomizations, folders) = (take(&mut listing.kustomizations), take(&mut listing.charts));
     let mut sources = to_sources(listing, absent);

@@ -131,14 +131,14 @@ impl Tools {
             command.args(["--enable-helm", "--helm-command"]).arg(guard).env(GUARD, self.scratch()?);
             command.env(CAPABILITIES, self.capabilities.arguments().join("\n"));
         }
-        self.run(&mut command, build.access, &child_programs, TIME_LIMIT)
+        self.run_and_capture_stdout(&mut command, build.access, &child_programs, TIME_LIMIT)
     }
 
     /// Runs `helm template` with these arguments.
     pub(crate) fn helm_template(&self, arguments: &[OsString]) -> Result<String, Obstacle> {
         let mut command = Command::new(find_helm()?);
         command.args(TEMPLATE).arg("--skip-tests").args(self.capabilities.arguments()).args(arguments);
-        self.run(&mut command, Access::Offline, &[], TIME_LIMIT)
+        self.run_and_capture_stdout(&mut command, Access::Offline, &[], TIME_LIMIT)
     }
 
     /// Downloads charts in parallel, if downloads are allowed. [`Self::find_or_download_chart`] then returns the cached
@@ -231,7 +231,7 @@ impl Tools {
         }
         make_once(&self.aliases, address.to_owned(), || {
             // `helm repo list` fails if the user has added no repository.
-            let listed = self.run(
+            let listed = self.run_and_capture_stdout(
                 Command::new(find_helm()?).args(["repo", "list", "--output=json"]),
                 Access::Download,
                 &[],
@@ -256,7 +256,7 @@ impl Tools {
             return Err(Obstacle::Failed("the server does not answer".to_owned()));
         }
         let start = Instant::now();
-        let result = self.run(command, Access::Download, &[], self.downloads.timeout);
+        let result = self.run_and_capture_stdout(command, Access::Download, &[], self.downloads.timeout);
         if result.is_err() && start.elapsed() >= self.downloads.timeout {
             self.silent_hosts.lock().unwrap_or_else(PoisonError::into_inner).insert(wanted.host().to_owned());
         }
@@ -283,7 +283,7 @@ impl Tools {
 
     /// Runs a command and returns its standard output. `child_programs` are the programs that the command itself will
     /// start.
-    fn run(
+    fn run_and_capture_stdout(
         &self,
         command: &mut Command,
         access: Access,

@@ -4,16 +4,16 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 
 /// Formats bytes with at most one decimal, such as `768 MiB` or `1.5 GiB`.
-pub(super) fn amount(bytes: u64) -> String {
+pub(super) fn format_bytes(bytes: u64) -> String {
     match bytes {
         0 => "0".to_owned(),
-        bytes if bytes >= GIB => format!("{} GiB", format_tenths(bytes, GIB)),
+        bytes if bytes >= GIB => format!("{} GiB", format_in_unit_with_one_decimal(bytes, GIB)),
         bytes if bytes >= MIB => format!("{} MiB", (bytes + MIB / 2) / MIB),
         _ => "less than 1 MiB".to_owned(),
     }
 }
 
-fn format_tenths(bytes: u64, unit_bytes: u64) -> String {
+fn format_in_unit_with_one_decimal(bytes: u64, unit_bytes: u64) -> String {
     let tenths = (u128::from(bytes) * 10 + u128::from(unit_bytes / 2)) / u128::from(unit_bytes);
     if tenths.is_multiple_of(10) { (tenths / 10).to_string() } else { format!("{}.{}", tenths / 10, tenths % 10) }
 }
@@ -32,7 +32,7 @@ mod tests {
             (1536 * MIB, "1.5 GiB"),
             (u64::MAX, "17179869184 GiB"),
         ] {
-            assert_eq!(amount(bytes), text);
+            assert_eq!(format_bytes(bytes), text);
         }
     }
 }

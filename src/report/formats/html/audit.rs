@@ -2,18 +2,18 @@
 
 use maud::{Markup, html};
 
-use super::amount::amount;
+use super::amount::format_bytes;
 use crate::report::saved::SavedReport;
-use crate::report::summary::Audited;
+use crate::report::summary::WorkloadAuditResults;
 
-impl Audited<'_> {
-    pub(super) fn render_details(&self) -> Markup {
+impl WorkloadAuditResults<'_> {
+    pub(super) fn render_incidents_and_memory_usage(&self) -> Markup {
         html! {
             @if !self.incidents.is_empty() {
                 ul.incidents {
                     @for incident in &self.incidents {
                         li {
-                            strong { bdi { (incident.describe()) } }
+                            strong { bdi { (incident.message_with_explanation()) } }
                             @if let Some(cause) = &incident.likely_cause {
                                 " " small { "Likely cause: " (cause.rule) ": " bdi { (cause.message) } }
                             }
@@ -25,8 +25,8 @@ impl Audited<'_> {
             @for server in &self.servers {
                 @if let Some(used) = server.used_memory {
                     p.facts {
-                        bdi { (server.name) } " uses " (amount(used))
-                        @if let Some(maxmemory) = server.maxmemory.filter(|maxmemory| *maxmemory > 0) { " of maxmemory " (amount(maxmemory)) } "."
+                        bdi { (server.name) } " uses " (format_bytes(used))
+                        @if let Some(maxmemory) = server.maxmemory.filter(|maxmemory| *maxmemory > 0) { " of maxmemory " (format_bytes(maxmemory)) } "."
                     }
                 }
             }
@@ -34,14 +34,14 @@ impl Audited<'_> {
     }
 }
 
-pub(super) fn name_cluster(report: &SavedReport) -> Option<&str> {
+pub(super) fn find_cluster_name(report: &SavedReport) -> Option<&str> {
     report.sections.audit.as_ref()?.cluster.as_deref()
 }
 
 /// Renders the name of the cluster, and the namespace and other conditions to which the report is restricted.
-pub(super) fn render_scope(report: &SavedReport) -> Markup {
+pub(super) fn render_cluster_and_selection(report: &SavedReport) -> Markup {
     html! {
-        @if let Some(cluster) = name_cluster(report) { "Cluster " strong { bdi { (cluster) } } " · " }
+        @if let Some(cluster) = find_cluster_name(report) { "Cluster " strong { bdi { (cluster) } } " · " }
         @if let Some(namespace) = report.sections.audit.as_ref().and_then(|audit| audit.namespace.as_ref()) {
             "namespace " bdi { (namespace) } " · "
         }
@@ -49,12 +49,12 @@ pub(super) fn render_scope(report: &SavedReport) -> Markup {
     }
 }
 
-pub(super) fn render_step_link(report: &SavedReport) -> Markup {
+pub(super) fn render_link_to_next_steps(report: &SavedReport) -> Markup {
     let has_steps = report.sections.audit.as_ref().is_some_and(|audit| !audit.next_steps.is_empty());
     html! { @if has_steps { " " a href="#steps" { "Next steps" } " ·" } }
 }
 
-pub(super) fn render_steps(report: &SavedReport) -> Markup {
+pub(super) fn render_next_steps(report: &SavedReport) -> Markup {
     let Some(audit) = report.sections.audit.as_ref().filter(|audit| !audit.next_steps.is_empty()) else {
         return html! {};
     };

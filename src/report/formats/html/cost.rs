@@ -5,20 +5,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 
-use super::amount::amount;
-use super::row::Row;
+use super::amount::format_bytes;
+use super::row::WorkloadRow;
 use crate::kubernetes::ObjectRef;
-use crate::report::forecast::{Forecast, Outlook};
-use crate::report::page::counted;
+use crate::report::forecast::{PredictedOutcome, WebhookForecast};
+use crate::report::page::format_count_with_noun;
 use crate::report::saved::{Headroom, SavedNamespace, SavedReport, SavedServer};
 
 /// The number of findings of each rule.
 type RuleCounts<'a> = BTreeMap<&'a str, usize>;
 
-pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> Markup {
-    let mut groups: BTreeMap<Outlook, RuleCounts> = BTreeMap::new();
+pub(super) fn render_fix_cost_section(
+    report: &SavedReport,
+    rows: &[WorkloadRow],
+    forecast: &WebhookForecast,
+) -> Markup {
+    let mut groups: BTreeMap<PredictedOutcome, RuleCounts> = BTreeMap::new();
     for finding in report.counted().filter(|finding| !finding.is_unknown()) {
-        let outlook = forecast.outlook(finding).unwrap_or(Outlook::Stays);
+        let outlook = forecast.predict_outcome(finding).unwrap_or(PredictedOutcome::Stays);
         *groups.entry(outlook).or_default().entry(&finding.rule).or_default() += 1;
     }
     if groups.is_empty() {
@@ -26,41 +30,41 @@ pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> M
     }
     // A report without the section `gaps` comes from an earlier release, which did not save how much the fixes of
     // manifests raise the memory requests.
-    let lacks_requests = groups.contains_key(&Outlook::FixedAtCreation) && report.sections.gaps.is_none();
+    let lacks_requests = groups.contains_key(&PredictedOutcome::FixedAtCreation) && report.sections.gaps.is_none();
     html! {
         section aria-labelledby="cost" {
             h2 #cost { "What it takes to fix" }
             p { "With the webhook installed and its policies enforced:" }
             ul.costs {
-                @for (outlook, rules) in &groups { (render_group(*outlook, rules)) }
-                (render_rollouts(report))
-                (render_requests(report))
+                @for (outlook, rules) in &groups { (render_findings_with_outcome(*outlook, rules)) }
+                (render_rollout_outcome_counts(report))
+                (render_total_request_change(report))
                 @if lacks_requests { li { "Fixes may raise memory requests; these saved findings don't say by how much." } }
-                (memory_to_add(rows))
+                (render_needed_limit_increase(rows))
             }
-            (render_namespaces(report.sections.namespaces.as_deref().unwrap_or_default()))
-            (render_nodes(report))
+            (render_namespace_request_table(report.sections.namespaces.as_deref().unwrap_or_default()))
+            (render_node_memory_after_rollouts(report))
         }
     }
 }
 
-fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
+fn render_findings_with_outcome(outlook: PredictedOutcome, rules: &RuleCounts) -> Markup {
     let listed: Vec<String> = rules.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
     html! {
         li {
-            strong { (counted(rules.values().sum(), "finding")) } ": "
+            strong { (format_count_with_noun(rules.values().sum(), "finding")) } ": "
             @match outlook {
-                Outlook::FixedAtCreation => {
+                PredictedOutcome::FixedAtCreation => {
                     (outlook.description()) ". One that already runs may keep them; " code { "plimsoll audit" } " shows which."
                 }
-                Outlook::FixedAtRollout => { (outlook.description()) "." }
-                Outlook::FixedIfAdopted => {
+                PredictedOutcome::FixedAtRollout => { (outlook.description()) "." }
+                PredictedOutcome::FixedIfAdopted => {
                     "fixed only in workloads that you annotate " code { "plimsoll.dev/adopt=true" }
                     ", because the data may not fit, or no node may have room for the larger request."
                 }
-                Outlook::DeniesRollout => { "the next rollout is denied until you fix them." }
-                Outlook::Stays => { "for you to fix." }
-                Outlook::Excluded => { "for you to fix, in namespaces where the webhook is off." }
+                PredictedOutcome::DeniesRollout => { "the next rollout is denied until you fix them." }
+                PredictedOutcome::Stays => { "for you to fix." }
+                PredictedOutcome::Excluded => { "for you to fix, in namespaces where the webhook is off." }
             }
             small { (listed.join(", ")) }
         }
@@ -68,16 +72,16 @@ fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
 }
 
 /// Returns the bytes that the fixes add to the requests of all namespaces.
-fn sum_added(report: &SavedReport) -> i64 {
+fn sum_added_request_bytes(report: &SavedReport) -> i64 {
     report.sections.namespaces.iter().flatten().fold(0, |sum, namespace| namespace.added_bytes.saturating_add(sum))
 }
 
-fn render_requests(report: &SavedReport) -> Markup {
-    let added = sum_added(report);
+fn render_total_request_change(report: &SavedReport) -> Markup {
+    let added = sum_added_request_bytes(report);
     html! {
         @if added != 0 {
             li {
-                strong { (amount(added.unsigned_abs())) } @if added > 0 { " more" } @else { " less" }
+                strong { (format_bytes(added.unsigned_abs())) } @if added > 0 { " more" } @else { " less" }
                 " memory is requested " @if report.rollouts.is_some() { "after these rollouts." } @else { "after these fixes." }
             }
         }
@@ -85,7 +89,7 @@ fn render_requests(report: &SavedReport) -> Markup {
 }
 
 /// Renders the total by which the memory limits must rise to cover the peak memory of every server.
-fn memory_to_add(rows: &[Row]) -> Markup {
+fn render_needed_limit_increase(rows: &[WorkloadRow]) -> Markup {
     let (mut missing, mut pods) = (0_u64, 0_u64);
     for row in rows {
         let missing_per_pod =
@@ -100,7 +104,7 @@ fn memory_to_add(rows: &[Row]) -> Markup {
     html! {
         @if missing > 0 {
             li {
-                strong { (amount(missing)) } " more in memory limits, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
+                strong { (format_bytes(missing)) } " more in memory limits, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
                 ", would hold the peak of each server that has a maxmemory. Lowering maxmemory costs nothing, but holds less data."
                 @if rows.iter().any(|row| row.standing.headroom == Some(Headroom::Unbounded)) {
                     " No limit is high enough for a server without one."
@@ -110,7 +114,7 @@ fn memory_to_add(rows: &[Row]) -> Markup {
     }
 }
 
-fn render_rollouts(report: &SavedReport) -> Markup {
+fn render_rollout_outcome_counts(report: &SavedReport) -> Markup {
     let Some(rollouts) = &report.rollouts else { return html! {} };
     let count = |outcome: &str| rollouts.iter().filter(|rollout| rollout.outcome == outcome).count();
     // The components of an operator's resource share one rollout.
@@ -119,7 +123,7 @@ fn render_rollouts(report: &SavedReport) -> Markup {
     let others = report.summary.workloads.saturating_sub(rolled_out.max(rollouts.len()));
     html! {
         li {
-            "The next rollout is denied for " strong { (counted(count("denied"), "workload")) }
+            "The next rollout is denied for " strong { (format_count_with_noun(count("denied"), "workload")) }
             ", patched for " strong { (count("patched")) } ", and unchanged for " strong { (count("unchanged")) } "."
             @if others > 0 { " Bare Pods and the like are never rolled out: " (others) "." }
         }
@@ -127,7 +131,7 @@ fn render_rollouts(report: &SavedReport) -> Markup {
 }
 
 /// Renders a table of the memory requests that enforcing the policies adds to each namespace, and the remaining quota.
-fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
+fn render_namespace_request_table(namespaces: &[SavedNamespace]) -> Markup {
     let has_quotas = namespaces.iter().any(|namespace| !namespace.quotas.is_empty());
     html! {
         @if !namespaces.is_empty() {
@@ -138,7 +142,7 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
                         th scope="col" { "Namespace" } th scope="col" { "Added" }
                         @if has_quotas { th scope="col" { "Quota left" } }
                     } }
-                    tbody { @for namespace in namespaces { (namespace_row(namespace, has_quotas)) } }
+                    tbody { @for namespace in namespaces { (render_namespace_row(namespace, has_quotas)) } }
                 }
             }
         }
@@ -146,33 +150,33 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
 }
 
 /// Renders the allocatable memory of the nodes, and how much of it remains after the next rollouts.
-fn render_nodes(report: &SavedReport) -> Markup {
+fn render_node_memory_after_rollouts(report: &SavedReport) -> Markup {
     let Some(nodes) = report.sections.nodes else { return html! {} };
-    let remaining_bytes = nodes.free_bytes_after_adding(sum_added(report));
+    let remaining_bytes = nodes.free_bytes_after_adding(sum_added_request_bytes(report));
     html! {
         p {
-            "The schedulable nodes have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
+            "The schedulable nodes have " (format_bytes(nodes.allocatable)) " of memory, of which " (format_bytes(nodes.requested))
             " is requested now"
-            @if nodes.free_bytes_after_adding(0) < 0 { ", so " (amount(nodes.free_bytes_after_adding(0).unsigned_abs())) " is missing already" }
+            @if nodes.free_bytes_after_adding(0) < 0 { ", so " (format_bytes(nodes.free_bytes_after_adding(0).unsigned_abs())) " is missing already" }
             ". After these rollouts "
-            @if remaining_bytes < 0 { strong { (amount(remaining_bytes.unsigned_abs())) " will be missing" } }
-            @else { (amount(remaining_bytes.unsigned_abs())) " will be left" }
+            @if remaining_bytes < 0 { strong { (format_bytes(remaining_bytes.unsigned_abs())) " will be missing" } }
+            @else { (format_bytes(remaining_bytes.unsigned_abs())) " will be left" }
             "."
         }
     }
 }
 
-fn namespace_row(namespace: &SavedNamespace, has_quotas: bool) -> Markup {
+fn render_namespace_row(namespace: &SavedNamespace, has_quotas: bool) -> Markup {
     html! {
         tr {
             th scope="row" { @if namespace.namespace.is_empty() { "(not set)" } @else { bdi { (namespace.namespace) } } }
-            td { (format_signed(namespace.added_bytes)) @if namespace.for_each_node_bytes != 0 { ", some of it for each node" } }
-            @if has_quotas { td { (render_quotas(namespace)) } }
+            td { (format_signed_bytes(namespace.added_bytes)) @if namespace.for_each_node_bytes != 0 { ", some of it for each node" } }
+            @if has_quotas { td { (render_remaining_quotas(namespace)) } }
         }
     }
 }
 
-fn render_quotas(namespace: &SavedNamespace) -> Markup {
+fn render_remaining_quotas(namespace: &SavedNamespace) -> Markup {
     html! {
         @if namespace.quotas.is_empty() { "no quota found" }
         @for quota in &namespace.quotas {
@@ -180,8 +184,8 @@ fn render_quotas(namespace: &SavedNamespace) -> Markup {
                 bdi { (quota.name) } ": "
                 @match (quota.left_bytes, &quota.undecided) {
                     (Some(remaining_bytes), _) => {
-                        @if remaining_bytes < 0 { strong { (format_signed(remaining_bytes)) ": Pods will be refused" } }
-                        @else { (format_signed(remaining_bytes)) }
+                        @if remaining_bytes < 0 { strong { (format_signed_bytes(remaining_bytes)) ": Pods will be refused" } }
+                        @else { (format_signed_bytes(remaining_bytes)) }
                     }
                     (None, why) => { "unknown" @if let Some(why) = why { ": " (why) } }
                 }
@@ -190,6 +194,6 @@ fn render_quotas(namespace: &SavedNamespace) -> Markup {
     }
 }
 
-fn format_signed(bytes: i64) -> String {
-    format!("{}{}", if bytes < 0 { "−" } else { "" }, amount(bytes.unsigned_abs()))
+fn format_signed_bytes(bytes: i64) -> String {
+    format!("{}{}", if bytes < 0 { "−" } else { "" }, format_bytes(bytes.unsigned_abs()))
 }

@@ -6,16 +6,16 @@ use std::fmt::Write as _;
 
 use maud::{Markup, html};
 
-use super::row::Row;
-use crate::report::summary::Totals;
+use super::row::WorkloadRow;
+use crate::report::summary::ConcernTotals;
 
 /// Returns the name of a namespace or a team, or `(none)` if the name is empty.
-pub(super) fn name_group(name: &str) -> &str {
+pub(super) fn group_name_or_placeholder(name: &str) -> &str {
     if name.is_empty() { "(none)" } else { name }
 }
 
 /// Returns a URL fragment that sets the filter `control_id` to `value`, and resets the other filters.
-pub(super) fn link_to(control_id: &str, value: &str) -> String {
+pub(super) fn build_filter_link(control_id: &str, value: &str) -> String {
     let mut link = format!("#{control_id}=");
     for byte in value.bytes() {
         if byte.is_ascii_alphanumeric() || byte == b'-' {
@@ -27,11 +27,16 @@ pub(super) fn link_to(control_id: &str, value: &str) -> String {
     link
 }
 
-pub(super) fn render_filters(rows: &[Row], totals: &Totals, team_label: &str, groups_by_team: bool) -> Markup {
+pub(super) fn render_filter_controls(
+    rows: &[WorkloadRow],
+    totals: &ConcernTotals,
+    team_label: &str,
+    groups_by_team: bool,
+) -> Markup {
     let has_teams = rows.iter().any(|row| !row.team.is_empty());
     let namespaces: BTreeSet<&str> =
-        rows.iter().map(|row| name_group(&row.standing.workload.object.namespace)).collect();
-    let teams: BTreeSet<&str> = rows.iter().map(|row| name_group(row.team)).collect();
+        rows.iter().map(|row| group_name_or_placeholder(&row.standing.workload.object.namespace)).collect();
+    let teams: BTreeSet<&str> = rows.iter().map(|row| group_name_or_placeholder(row.team)).collect();
     html! {
         // The filters need JavaScript, so they start hidden. Without it, the browser's own search still finds every
         // row.
@@ -48,7 +53,7 @@ pub(super) fn render_filters(rows: &[Row], totals: &Totals, team_label: &str, gr
             }
             select #show aria-label="State" {
                 option value="" { "Any state" }
-                @for concern in totals.counts.keys() { option value=(concern.name()) { (concern.words()) } }
+                @for concern in totals.counts.keys() { option value=(concern.html_link_name()) { (concern.display_phrase()) } }
             }
             select #group aria-label="Order" {
                 option value="" { "Worst first" }
@@ -67,6 +72,6 @@ mod tests {
 
     #[test]
     fn percent_encodes_the_value_of_a_filter_link() {
-        assert_eq!(link_to("team", "a-b&show=ü"), "#team=a-b%26show%3D%C3%BC");
+        assert_eq!(build_filter_link("team", "a-b&show=ü"), "#team=a-b%26show%3D%C3%BC");
     }
 }

@@ -3,32 +3,32 @@
 
 use maud::{Markup, html};
 
-use super::amount::amount;
+use super::amount::format_bytes;
 use crate::report::saved::{Headroom, SavedPeak, SavedServer};
 use crate::rules::maxmemory::headroom::SafeWriteRate;
 
 /// The full width of a memory bar, in hundredths of a percent.
-const WHOLE: u64 = 10_000;
+const BAR_WIDTH: u64 = 10_000;
 /// The position of the memory limit in a bar, in hundredths of a percent.
-const LIMIT: u64 = 7_000;
+const LIMIT_POSITION: u64 = 7_000;
 
 /// A segment of the memory bar: its CSS class and the bytes that it represents.
-struct Part {
+struct BarSegment {
     class: &'static str,
     bytes: u64,
 }
 
 /// The CSS class and the label of each segment of the memory bar, from left to right.
-const PARTS: [(&str, &str); 4] =
+const SEGMENT_CLASSES_AND_LABELS: [(&str, &str); 4] =
     [("data", "data (maxmemory)"), ("overhead", "server overhead"), ("fork", "snapshot"), ("buffer", "output buffer")];
 
 /// Returns a short label for the server's risk of running out of memory.
-pub(super) fn verdict(server: &SavedServer) -> &'static str {
+pub(super) fn label_memory_risk(server: &SavedServer) -> &'static str {
     match server.headroom() {
         Headroom::Unbounded => "no maxmemory",
         Headroom::Overfull => "maxmemory too high",
-        Headroom::Tight if !forks(server) => "tight with a slow subscriber",
-        Headroom::Tight if holds_snapshot(server) => "tight with a slow replica",
+        Headroom::Tight if !needs_memory_for_snapshot_fork(server) => "tight with a slow subscriber",
+        Headroom::Tight if exceeds_limit_only_with_replica_buffer(server) => "tight with a slow replica",
         Headroom::Tight => "tight during a snapshot",
         Headroom::NoLimit => "no memory limit",
         Headroom::Unknown => "memory unknown",
@@ -37,15 +37,15 @@ pub(super) fn verdict(server: &SavedServer) -> &'static str {
 }
 
 /// Returns a sentence that explains the server's risk of running out of memory.
-pub(super) fn explain(server: &SavedServer) -> String {
-    let limit = server.limit_bytes.map_or(String::new(), amount);
+pub(super) fn explain_memory_risk(server: &SavedServer) -> String {
+    let limit = server.limit_bytes.map_or(String::new(), format_bytes);
     match server.headroom() {
         Headroom::Unbounded => format!("It has no maxmemory, so it would be killed if its data grew to {limit}."),
         Headroom::Overfull => format!("It would be killed at {limit}, before its data reached maxmemory."),
-        Headroom::Tight if !forks(server) => {
+        Headroom::Tight if !needs_memory_for_snapshot_fork(server) => {
             format!("The limit of {limit} holds its data, but leaves little room for a subscriber that stops reading.")
         }
-        Headroom::Tight if holds_snapshot(server) => {
+        Headroom::Tight if exceeds_limit_only_with_replica_buffer(server) => {
             format!(
                 "The limit of {limit} holds its data and a snapshot, but not the buffer of a replica that falls far behind."
             )
@@ -62,82 +62,90 @@ pub(super) fn explain(server: &SavedServer) -> String {
 }
 
 /// Returns true if the data and a snapshot fit the memory limit, and only a replica's output buffer exceeds it.
-pub(super) fn holds_snapshot(server: &SavedServer) -> bool {
-    forks(server)
+pub(super) fn exceeds_limit_only_with_replica_buffer(server: &SavedServer) -> bool {
+    needs_memory_for_snapshot_fork(server)
         && server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
 }
 
-fn forks(server: &SavedServer) -> bool {
+fn needs_memory_for_snapshot_fork(server: &SavedServer) -> bool {
     server.peak.is_some_and(|peak| peak.fork_bytes > 0)
 }
 
 /// Formats the server's peak memory and its limit, such as `peak 892 MiB, limit 1 GiB`.
-pub(super) fn figures(server: &SavedServer) -> String {
-    let peak = match peak_bytes(server) {
+pub(super) fn format_peak_and_limit(server: &SavedServer) -> String {
+    let peak = match total_peak_bytes(server) {
         // If the peak and the limit round to the same text, the peak is shown in MiB to reveal which is larger.
-        Some(bytes) if server.limit_bytes.map(amount) == Some(amount(bytes)) => format!("peak {} MiB", bytes >> 20),
-        Some(bytes) => format!("peak {}", amount(bytes)),
+        Some(bytes) if server.limit_bytes.map(format_bytes) == Some(format_bytes(bytes)) => {
+            format!("peak {} MiB", bytes >> 20)
+        }
+        Some(bytes) => format!("peak {}", format_bytes(bytes)),
         None if server.needs.is_some() => "peak unknown".to_owned(),
         None => "unbounded".to_owned(),
     };
     match server.limit_bytes {
-        Some(limit) => format!("{peak}, limit {}", amount(limit)),
+        Some(limit) => format!("{peak}, limit {}", format_bytes(limit)),
         None if server.needs.is_some() => format!("{peak}, limit unknown"),
         None => format!("{peak}, no limit"),
     }
 }
 
 /// Returns the ratio of peak memory to limit, scaled to an integer for sorting; 0 if either is missing.
-pub(super) fn load(server: &SavedServer) -> u64 {
-    peak_bytes(server).zip(server.limit_bytes).map_or(0, |(peak, limit)| scale(peak, limit))
+pub(super) fn scaled_peak_to_limit_ratio(server: &SavedServer) -> u64 {
+    total_peak_bytes(server).zip(server.limit_bytes).map_or(0, |(peak, limit)| bytes_to_bar_width(peak, limit))
 }
 
-fn peak_bytes(server: &SavedServer) -> Option<u64> {
-    Some(split_peak(server)?.iter().fold(0, |sum, part| part.bytes.saturating_add(sum)))
+fn total_peak_bytes(server: &SavedServer) -> Option<u64> {
+    Some(split_peak_into_segments(server)?.iter().fold(0, |sum, part| part.bytes.saturating_add(sum)))
 }
 
-fn split_peak(server: &SavedServer) -> Option<Vec<Part>> {
+fn split_peak_into_segments(server: &SavedServer) -> Option<Vec<BarSegment>> {
     let SavedPeak { overhead_bytes, fork_bytes, replica_buffer_bytes, .. } = server.peak?;
     let amounts = [server.maxmemory_bytes?, overhead_bytes, fork_bytes, replica_buffer_bytes];
-    Some(PARTS.into_iter().zip(amounts).map(|((class, _), bytes)| Part { class, bytes }).collect())
+    Some(
+        SEGMENT_CLASSES_AND_LABELS
+            .into_iter()
+            .zip(amounts)
+            .map(|((class, _), bytes)| BarSegment { class, bytes })
+            .collect(),
+    )
 }
 
 /// Returns the width of `bytes` in hundredths of a percent, in the bar of a server whose limit is `limit_bytes`.
-fn scale(bytes: u64, limit_bytes: u64) -> u64 {
-    u64::try_from(u128::from(bytes) * u128::from(LIMIT) / u128::from(limit_bytes.max(1))).unwrap_or(u64::MAX)
+fn bytes_to_bar_width(bytes: u64, limit_bytes: u64) -> u64 {
+    u64::try_from(u128::from(bytes) * u128::from(LIMIT_POSITION) / u128::from(limit_bytes.max(1))).unwrap_or(u64::MAX)
 }
 
 /// Renders the server's memory bar. The bar is cut at the right edge, however far the peak exceeds the limit.
-pub(super) fn bar(server: &SavedServer) -> Markup {
-    let limit = server.limit_bytes.or_else(|| peak_bytes(server)).unwrap_or_default();
+pub(super) fn render_memory_bar(server: &SavedServer) -> Markup {
+    let limit = server.limit_bytes.or_else(|| total_peak_bytes(server)).unwrap_or_default();
     let mut pieces = Vec::new();
     let mut start = 0;
-    for part in split_peak(server).unwrap_or_default() {
-        let width = scale(part.bytes, limit).min(WHOLE - start);
+    for part in split_peak_into_segments(server).unwrap_or_default() {
+        let width = bytes_to_bar_width(part.bytes, limit).min(BAR_WIDTH - start);
         if width > 0 {
             pieces.push((part.class, start, width));
         }
         start += width;
     }
     if server.peak.is_none() && server.needs.is_none() {
-        pieces.push(("unbounded", 0, WHOLE));
+        pieces.push(("unbounded", 0, BAR_WIDTH));
     }
     html! {
         svg.bar width="100%" height="22" aria-hidden="true" {
-            rect.room width=(format_percent(LIMIT)) y="4" height="14" {}
+            rect.room width=(format_hundredths_as_percent(LIMIT_POSITION)) y="4" height="14" {}
             @for (class, x, width) in pieces {
-                rect class=(class) x=(format_percent(x)) width=(format_percent(width)) y="4" height="14" {}
+                rect class=(class) x=(format_hundredths_as_percent(x)) width=(format_hundredths_as_percent(width)) y="4" height="14" {}
             }
-            @if server.limit_bytes.is_some() { line.limit x1=(format_percent(LIMIT)) x2=(format_percent(LIMIT)) y2="22" {} }
+            @if server.limit_bytes.is_some() { line.limit x1=(format_hundredths_as_percent(LIMIT_POSITION)) x2=(format_hundredths_as_percent(LIMIT_POSITION)) y2="22" {} }
         }
     }
 }
 
 /// Renders the legend that explains the colours of all memory bars.
-pub(super) fn key() -> Markup {
+pub(super) fn render_color_legend() -> Markup {
     html! {
         ul.legend aria-hidden="true" {
-            @for (class, name) in PARTS { li { span.swatch.(class) {} (name) } }
+            @for (class, name) in SEGMENT_CLASSES_AND_LABELS { li { span.swatch.(class) {} (name) } }
             li { span.swatch.unbounded {} "no maxmemory" }
             li { span.swatch.line {} "memory limit" }
         }
@@ -145,20 +153,22 @@ pub(super) fn key() -> Markup {
 }
 
 /// Renders the size of each segment of a server's memory bar, and the write load that its snapshot is estimated with.
-pub(super) fn legend(server: &SavedServer, max_write_rate: Option<SafeWriteRate>) -> Markup {
-    let (Some(parts), Some(used_at_peak), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
+pub(super) fn render_memory_breakdown(server: &SavedServer, max_write_rate: Option<SafeWriteRate>) -> Markup {
+    let (Some(parts), Some(used_at_peak), Some(peak)) =
+        (split_peak_into_segments(server), total_peak_bytes(server), server.peak)
+    else {
         return html! {};
     };
     html! {
         ul.legend {
-            @for (part, (_, name)) in parts.iter().zip(PARTS).filter(|(part, _)| part.bytes > 0) {
-                li { span.swatch.(part.class) {} (name) " " strong { (amount(part.bytes)) } }
+            @for (part, (_, name)) in parts.iter().zip(SEGMENT_CLASSES_AND_LABELS).filter(|(part, _)| part.bytes > 0) {
+                li { span.swatch.(part.class) {} (name) " " strong { (format_bytes(part.bytes)) } }
             }
             @if let Some(limit) = server.limit_bytes {
                 @if used_at_peak > limit {
-                    li { "above the limit " strong { (amount(used_at_peak - limit)) } }
+                    li { "above the limit " strong { (format_bytes(used_at_peak - limit)) } }
                 } @else {
-                    li { span.swatch.room {} "free " strong { (amount(limit - used_at_peak)) } }
+                    li { span.swatch.room {} "free " strong { (format_bytes(limit - used_at_peak)) } }
                 }
             }
         }
@@ -171,6 +181,6 @@ pub(super) fn legend(server: &SavedServer, max_write_rate: Option<SafeWriteRate>
     }
 }
 
-fn format_percent(hundredths: u64) -> String {
+fn format_hundredths_as_percent(hundredths: u64) -> String {
     format!("{}.{:02}%", hundredths / 100, hundredths % 100)
 }

@@ -20,13 +20,13 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
 
-use self::filters::{name_group, render_filters};
-use self::row::{Row, build_rows, render_headings};
+use self::filters::{group_name_or_placeholder, render_filter_controls};
+use self::row::{WorkloadRow, build_rows_worst_first, render_column_headings};
 use crate::kubernetes::{ObjectRef, to_printable_lines};
-use crate::report::forecast::Forecast;
-use crate::report::page::counted;
+use crate::report::forecast::WebhookForecast;
+use crate::report::page::format_count_with_noun;
 use crate::report::saved::{SavedReport, format_time};
-use crate::report::summary::{Progress, Totals, count_totals, list_standings};
+use crate::report::summary::{ChangesSinceReport, ConcernTotals, count_workloads_by_concern, summarise_workloads};
 use crate::report::trend::TrendPoint;
 
 const STYLE: &str = include_str!("page.css");
@@ -35,25 +35,25 @@ const SCRIPT: &str = include_str!("page.js");
 /// The inputs of the HTML page other than the report.
 pub(super) struct PageOptions<'a> {
     pub(super) trend: &'a [TrendPoint],
-    pub(super) progress: Option<&'a Progress>,
+    pub(super) progress: Option<&'a ChangesSinceReport>,
     pub(super) team_label: &'a str,
     /// True if the table of workloads is grouped by team when the page opens.
     pub(super) groups_by_team: bool,
 }
 
-pub(super) fn write(
+pub(super) fn write_html_page(
     out: &mut dyn Write,
     report: &SavedReport,
-    forecast: &Forecast,
+    forecast: &WebhookForecast,
     options: &PageOptions,
 ) -> io::Result<()> {
     writeln!(out, "{}", to_printable_lines(&render_page(report, forecast, options).into_string()))
 }
 
-fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions) -> Markup {
-    let standings = list_standings(report);
-    let totals = count_totals(report, &standings);
-    let rows = build_rows(report, &standings, options.team_label);
+fn render_page(report: &SavedReport, forecast: &WebhookForecast, options: &PageOptions) -> Markup {
+    let standings = summarise_workloads(report);
+    let totals = count_workloads_by_concern(report, &standings);
+    let rows = build_rows_worst_first(report, &standings, options.team_label);
     let (_, exception_findings) = report.by_workload();
     html! {
         (DOCTYPE)
@@ -63,26 +63,26 @@ fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions)
                 meta http-equiv="Content-Security-Policy" content=(build_content_security_policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                title { "Redis on " (audit::name_cluster(report).unwrap_or("Kubernetes")) ": " (overview::headline(report, &rows, &totals)) }
+                title { "Redis on " (audit::find_cluster_name(report).unwrap_or("Kubernetes")) ": " (overview::format_worst_problem_headline(report, &rows, &totals)) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
                 header {
                     h1 { "Redis on Kubernetes" }
-                    p.about { (render_about(report)) }
+                    p.about { (render_report_metadata(report)) }
                 }
                 main {
-                    (render_changes(report))
-                    (overview::overview(report, &rows, &totals, options.progress))
-                    div.brief.printed { (overview::render_tasks(&standings)) (teams::render_teams(report, &rows, options.team_label)) }
-                    (render_table(&rows, &totals, forecast, options))
-                    (audit::render_steps(report))
-                    (cost::cost(report, &rows, forecast))
-                    (trend::trend(options.trend))
-                    (workload::render_others(&exception_findings, forecast))
-                    (render_unread(report))
+                    (render_changes_since_earlier_state(report))
+                    (overview::render_overview_section(report, &rows, &totals, options.progress))
+                    div.brief.printed { (overview::render_most_helpful_tasks(&standings)) (teams::render_totals_by_team(report, &rows, options.team_label)) }
+                    (render_workload_table(&rows, &totals, forecast, options))
+                    (audit::render_next_steps(report))
+                    (cost::render_fix_cost_section(report, &rows, forecast))
+                    (trend::render_trend_section(options.trend))
+                    (workload::render_exception_findings(&exception_findings, forecast))
+                    (render_unreadable_and_unjudged_inputs(report))
                 }
-                footer { (how_counted()) }
+                footer { (render_memory_estimate_explanation()) }
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -100,41 +100,46 @@ fn build_content_security_policy() -> String {
     )
 }
 
-fn render_about(report: &SavedReport) -> Markup {
+fn render_report_metadata(report: &SavedReport) -> Markup {
     let summary = &report.summary;
     html! {
-        (audit::render_scope(report))
+        (audit::render_cluster_and_selection(report))
         time datetime=(report.time) { (format_time(report.time, "%-d %B %Y, %H:%M UTC")) }
-        " · " (counted(summary.workloads, "workload")) " among " (counted(summary.objects, "object"))
-        @if summary.unreadable > 0 { " · " a href="#unread" { strong { (counted(summary.unreadable, "input")) " could not be read" } } }
+        " · " (format_count_with_noun(summary.workloads, "workload")) " among " (format_count_with_noun(summary.objects, "object"))
+        @if summary.unreadable > 0 { " · " a href="#unread" { strong { (format_count_with_noun(summary.unreadable, "input")) " could not be read" } } }
         @if summary.not_judged > 0 { " · " (summary.not_judged) " not judged" }
         " · Plimsoll " (env!("CARGO_PKG_VERSION"))
-        @if let Some(settings) = &report.sections.settings { br; bdi { (settings.to_sentence()) } }
+        @if let Some(settings) = &report.sections.settings { br; bdi { (settings.describe_as_sentence()) } }
     }
 }
 
-fn render_table(rows: &[Row], totals: &Totals, forecast: &Forecast, options: &PageOptions) -> Markup {
+fn render_workload_table(
+    rows: &[WorkloadRow],
+    totals: &ConcernTotals,
+    forecast: &WebhookForecast,
+    options: &PageOptions,
+) -> Markup {
     if rows.is_empty() {
         return html! {};
     }
     // Environments of one application repeat workload names, so a row shows its file if its name is not unique.
     let mut namesakes: HashMap<(&ObjectRef, Option<&str>), usize> = HashMap::new();
     for row in rows {
-        *namesakes.entry((&row.standing.workload.object, row.standing.workload.component())).or_default() += 1;
+        *namesakes.entry((&row.standing.workload.object, row.standing.workload.component_name())).or_default() += 1;
     }
     html! {
         section.workloads.printed aria-label="Workloads, worst first" {
-            (render_filters(rows, totals, options.team_label, options.groups_by_team))
-            (memory::key())
-            (render_headings(forecast))
+            (render_filter_controls(rows, totals, options.team_label, options.groups_by_team))
+            (memory::render_color_legend())
+            (render_column_headings(forecast))
             div #rows {
                 @for (index, row) in rows.iter().enumerate() {
                     @let saved = row.standing.workload;
-                    @let concerns = row.standing.concerns.iter().map(|concern| concern.name()).collect::<Vec<_>>();
-                    details.workload id=(format!("w{index}")) data-namespace=(name_group(&saved.object.namespace))
-                        data-team=(name_group(row.team)) data-risk=(row.standing.risk().words()) data-show=(concerns.join(" ")) {
-                        (row.render(forecast, namesakes.get(&(&saved.object, saved.component())) > Some(&1)))
-                        (workload::render_details(row, forecast))
+                    @let concerns = row.standing.concerns.iter().map(|concern| concern.html_link_name()).collect::<Vec<_>>();
+                    details.workload id=(format!("w{index}")) data-namespace=(group_name_or_placeholder(&saved.object.namespace))
+                        data-team=(group_name_or_placeholder(row.team)) data-risk=(row.standing.risk_level().display_label()) data-show=(concerns.join(" ")) {
+                        (row.render_summary_line(forecast, namesakes.get(&(&saved.object, saved.component_name())) > Some(&1)))
+                        (workload::render_workload_details(row, forecast))
                     }
                 }
             }
@@ -144,18 +149,18 @@ fn render_table(rows: &[Row], totals: &Totals, forecast: &Forecast, options: &Pa
     }
 }
 
-fn render_changes(report: &SavedReport) -> Markup {
+fn render_changes_since_earlier_state(report: &SavedReport) -> Markup {
     html! {
         @if let Some(comparison) = &report.sections.comparison {
             section.printed aria-labelledby="changes" {
-                h2 #changes { (comparison.title()) }
-                ul { @for line in comparison.lines() { li { bdi { (line) } } } }
+                h2 #changes { (comparison.format_heading()) }
+                ul { @for line in comparison.format_change_lines() { li { bdi { (line) } } } }
             }
         }
     }
 }
 
-fn render_unread(report: &SavedReport) -> Markup {
+fn render_unreadable_and_unjudged_inputs(report: &SavedReport) -> Markup {
     html! {
         @if !report.unread.is_empty() {
             section aria-labelledby="unread" {
@@ -172,7 +177,7 @@ fn render_unread(report: &SavedReport) -> Markup {
     }
 }
 
-fn how_counted() -> Markup {
+fn render_memory_estimate_explanation() -> Markup {
     html! {
         h2 { "How memory is counted" }
         p {

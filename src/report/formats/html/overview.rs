@@ -3,55 +3,69 @@
 
 use maud::{Markup, html};
 
-use super::audit::render_step_link;
-use super::filters::link_to;
-use super::row::Row;
-use crate::report::page::counted;
-use crate::report::refusals::{describe_by_rule, describe_total, offer_bounded};
-use crate::report::saved::{Headroom, SavedFinding, SavedReport, describe_unread_redis, format_time};
-use crate::report::summary::{Concern, Progress, Standing, TaskSubject, Totals, choose_tasks, list_caveats};
-use crate::report::tally::{Counts, Tally};
-use crate::report::triage::Risk;
+use super::audit::render_link_to_next_steps;
+use super::filters::build_filter_link;
+use super::row::WorkloadRow;
+use crate::report::page::format_count_with_noun;
+use crate::report::refusals::{
+    describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
+};
+use crate::report::saved::{Headroom, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time};
+use crate::report::summary::{
+    ChangesSinceReport, Concern, ConcernTotals, TaskSubject, WorkloadSummary, choose_most_useful_tasks,
+    list_undercount_warnings,
+};
+use crate::report::tally::{DisplayedFindingCounts, FindingCounter};
+use crate::report::triage::WorkloadRisk;
 
 /// Returns one sentence that states the worst problem in the report and the number of workloads that have it.
-pub(super) fn headline(report: &SavedReport, rows: &[Row], totals: &Totals) -> String {
-    if let Some(why) = describe_unread_redis(report.unread_redis) {
+pub(super) fn format_worst_problem_headline(
+    report: &SavedReport,
+    rows: &[WorkloadRow],
+    totals: &ConcernTotals,
+) -> String {
+    if let Some(why) = describe_unreadable_redis_inputs(report.unread_redis) {
         return format!("Incomplete: {why}");
     }
-    let with_risk = |risk| rows.iter().filter(|row| row.standing.risk() == risk).count();
-    let denied = rows.iter().filter(|row| row.standing.list_known().any(SavedFinding::is_denied)).count();
+    let with_risk = |risk| rows.iter().filter(|row| row.standing.risk_level() == risk).count();
+    let denied =
+        rows.iter().filter(|row| row.standing.list_unsuppressed_known_findings().any(SavedFinding::is_denied)).count();
     // Each entry is a count of workloads with its phrase in the singular and in the plural, the worst problem first.
     let problems = [
-        (totals.count(Concern::Down), "is down", "are down"),
-        (with_risk(Risk::Dying), "is dying now", "are dying now"),
-        (totals.count(Concern::CannotServe), "would not serve", "would not serve"),
-        (totals.count(Concern::Open), "is open to the outside", "are open to the outside"),
+        (totals.count_workloads_with(Concern::Down), "is down", "are down"),
+        (with_risk(WorkloadRisk::Dying), "is dying now", "are dying now"),
+        (totals.count_workloads_with(Concern::CannotServe), "would not serve", "would not serve"),
+        (totals.count_workloads_with(Concern::OpenToOutside), "is open to the outside", "are open to the outside"),
         (
-            totals.count(Concern::OutOfMemory),
+            totals.count_workloads_with(Concern::OutOfMemory),
             "has no memory cap that fits, and is killed if its data outgrows the limit",
             "have no memory cap that fits, and are killed if their data outgrows the limit",
         ),
-        (totals.count(Concern::DataLoss), "can lose data", "can lose data"),
-        (totals.count(Concern::NoPassword), "has no password", "have no password"),
-        (with_risk(Risk::UntilRestart), "loses its memory cap at a restart", "lose their memory cap at a restart"),
-        (with_risk(Risk::Endangered), "is at risk", "are at risk"),
+        (totals.count_workloads_with(Concern::DataLoss), "can lose data", "can lose data"),
+        (totals.count_workloads_with(Concern::NoPassword), "has no password", "have no password"),
+        (
+            with_risk(WorkloadRisk::UntilRestart),
+            "loses its memory cap at a restart",
+            "lose their memory cap at a restart",
+        ),
+        (with_risk(WorkloadRisk::Endangered), "is at risk", "are at risk"),
         (denied, "breaks the policy", "break the policy"),
     ];
-    let workload_total = counted(rows.len(), "workload");
+    let workload_total = format_count_with_noun(rows.len(), "workload");
     match problems.into_iter().find(|(count, ..)| *count > 0) {
         Some((1, phrase, _)) => format!("1 of {workload_total} {phrase}"),
         Some((count, _, phrase)) => format!("{count} of {workload_total} {phrase}"),
-        None => describe_memory(report, rows, &workload_total),
+        None => format_headline_when_none_at_risk(report, rows, &workload_total),
     }
 }
 
 /// Returns the headline of a report in which no workload is at risk.
-fn describe_memory(report: &SavedReport, rows: &[Row], workload_total: &str) -> String {
+fn format_headline_when_none_at_risk(report: &SavedReport, rows: &[WorkloadRow], workload_total: &str) -> String {
     let count = |headroom| rows.iter().filter(|row| row.standing.headroom == Some(headroom)).count();
     let (tight, unknown) = (count(Headroom::Tight) + count(Headroom::NoLimit), count(Headroom::Unknown));
     // Even the recommended maxmemory leaves too little memory for a replica's full output buffer, so that alone is no
     // cause for alarm.
-    let slow_replicas = rows.iter().filter(|row| row.lacks_only_replica_buffer()).count();
+    let slow_replicas = rows.iter().filter(|row| row.exceeds_limit_only_with_replica_buffer()).count();
     let with_findings = rows.iter().filter(|row| row.counts.high + row.counts.medium + row.counts.low > 0).count();
     match rows {
         [] if report.summary.unreadable > 0 => "No Redis workload was read".to_owned(),
@@ -68,33 +82,38 @@ fn describe_memory(report: &SavedReport, rows: &[Row], workload_total: &str) -> 
     }
 }
 
-pub(super) fn overview(report: &SavedReport, rows: &[Row], totals: &Totals, progress: Option<&Progress>) -> Markup {
+pub(super) fn render_overview_section(
+    report: &SavedReport,
+    rows: &[WorkloadRow],
+    totals: &ConcernTotals,
+    progress: Option<&ChangesSinceReport>,
+) -> Markup {
     let summary = &report.summary;
-    let Counts { known: counts, unknown } = Tally::new(report).count_all();
+    let DisplayedFindingCounts { known: counts, unknown } = FindingCounter::new(report).count_all_findings();
     let info = counts.info;
     html! {
         section.printed aria-labelledby="overview" {
-            h2 #overview { (headline(report, rows, totals)) }
+            h2 #overview { (format_worst_problem_headline(report, rows, totals)) }
             @for warning in progress.iter().flat_map(|progress| &progress.warnings) {
                 p.tight { strong { "Warning:" } " " bdi { (warning) } "." }
             }
-            @if !rows.is_empty() { (render_tiles(totals, progress.map(|progress| &progress.before))) }
+            @if !rows.is_empty() { (render_count_tiles(totals, progress.map(|progress| &progress.earlier_totals))) }
             @if let Some(progress) = progress {
                 p {
-                    strong { "Since " (format_time(progress.since, "%-d %B %Y")) ":" } " " (progress.findings) "."
-                    @if !progress.worsened.is_empty() { " New trouble in " bdi { (progress.worsened) } "." }
+                    strong { "Since " (format_time(progress.since, "%-d %B %Y")) ":" } " " (progress.finding_changes) "."
+                    @if !progress.worsened_workloads.is_empty() { " New trouble in " bdi { (progress.worsened_workloads) } "." }
                 }
             }
-            @if !rows.is_empty() { (render_refusals(report)) }
+            @if !rows.is_empty() { (render_denied_creations(report)) }
             p.facts {
                 "Findings: " (counts.high) " high, " (counts.medium) " medium, " (counts.low) " low"
                 @if info > 0 { ", " (info) " info" }
                 @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
                 @if unknown > 0 { ", " (unknown) " undetermined" }
                 "."
-                @for caveat in list_caveats(report.sections.settings.as_ref(), summary.unknown) { " " (caveat) }
+                @for caveat in list_undercount_warnings(report.sections.settings.as_ref(), summary.unknown) { " " (caveat) }
                 span.unprinted {
-                    (render_step_link(report))
+                    (render_link_to_next_steps(report))
                     @if counts.high + counts.medium + counts.low + info > 0 { " " a href="#cost" { "What it takes to fix them" } }
                 }
             }
@@ -102,33 +121,33 @@ pub(super) fn overview(report: &SavedReport, rows: &[Row], totals: &Totals, prog
     }
 }
 
-fn render_refusals(report: &SavedReport) -> Markup {
+fn render_denied_creations(report: &SavedReport) -> Markup {
     let Some(refusals) = &report.sections.refusals else { return html! {} };
     html! {
-        p { strong { (describe_total(refusals, report.workloads.len())) } " with the policies enforced." }
-        ul.facts.refusals { @for line in describe_by_rule(refusals) { li { bdi { (line) } } } }
-        @if let Some(offer) = offer_bounded(refusals) { p.refusals { (offer) } }
+        p { strong { (describe_denied_creation_total(refusals, report.workloads.len())) } " with the policies enforced." }
+        ul.facts.refusals { @for line in describe_denied_creations_by_rule(refusals) { li { bdi { (line) } } } }
+        @if let Some(offer) = suggest_bounded_profile(refusals) { p.refusals { (offer) } }
     }
 }
 
-fn render_tiles(totals: &Totals, previous: Option<&Totals>) -> Markup {
+fn render_count_tiles(totals: &ConcernTotals, previous: Option<&ConcernTotals>) -> Markup {
     html! {
         ul.tiles {
-            li { a href=(link_to("show", "")) {
+            li { a href=(build_filter_link("show", "")) {
                 strong { (totals.workloads) } " " span { @if totals.workloads == 1 { "Redis workload" } @else { "Redis workloads" } }
-                (render_change(totals.workloads, previous.map(|previous| previous.workloads)))
+                (render_count_change(totals.workloads, previous.map(|previous| previous.workloads)))
             } }
             @for (concern, count) in &totals.counts {
-                li class=(if *count == 0 { "zero" } else { "deadly" }) { a href=(link_to("show", concern.name())) {
-                    strong { (count) } " " span { (concern.words()) }
-                    (render_change(*count, previous.and_then(|previous| previous.counts.get(concern).copied())))
+                li class=(if *count == 0 { "zero" } else { "deadly" }) { a href=(build_filter_link("show", concern.html_link_name())) {
+                    strong { (count) } " " span { (concern.display_phrase()) }
+                    (render_count_change(*count, previous.and_then(|previous| previous.counts.get(concern).copied())))
                 } }
             }
         }
     }
 }
 
-fn render_change(count: usize, previous_count: Option<usize>) -> Markup {
+fn render_count_change(count: usize, previous_count: Option<usize>) -> Markup {
     let Some(previous_count) = previous_count else { return html! {} };
     html! {
         " " small {
@@ -139,18 +158,18 @@ fn render_change(count: usize, previous_count: Option<usize>) -> Markup {
     }
 }
 
-pub(super) fn render_tasks(standings: &[Standing]) -> Markup {
-    let tasks = choose_tasks(standings);
+pub(super) fn render_most_helpful_tasks(standings: &[WorkloadSummary]) -> Markup {
+    let tasks = choose_most_useful_tasks(standings);
     let link = |subject| match subject {
-        TaskSubject::Concern(concern) => link_to("show", concern.name()),
-        TaskSubject::Rule(_, rule) => link_to("search", rule),
+        TaskSubject::Concern(concern) => build_filter_link("show", concern.html_link_name()),
+        TaskSubject::Rule(_, rule) => build_filter_link("search", rule),
     };
     html! {
         @if !tasks.is_empty() {
             section aria-labelledby="tasks" {
                 h2 #tasks { "What helps most" }
                 ol.tasks {
-                    @for task in &tasks { li { a href=(link(task.subject)) { (task.sentence) } " " small { bdi { (task.names) } } } }
+                    @for task in &tasks { li { a href=(link(task.subject)) { (task.sentence) } " " small { bdi { (task.workload_names) } } } }
                 }
             }
         }

@@ -4,17 +4,22 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
-use super::memory::{bar, figures, holds_snapshot, load, verdict};
-use crate::report::forecast::{Forecast, Outlook};
-use crate::report::saved::{BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedSnapshot};
-use crate::report::summary::{Concern, Standing};
-use crate::report::tally::Counts;
-use crate::report::triage::Risk;
+use super::memory::{
+    exceeds_limit_only_with_replica_buffer, format_peak_and_limit, label_memory_risk, render_memory_bar,
+    scaled_peak_to_limit_ratio,
+};
+use crate::report::forecast::{PredictedOutcome, WebhookForecast};
+use crate::report::saved::{
+    BySeverity, Headroom, OutgrowsMemory, SavedFinding, SavedReport, SavedServer, SavedSnapshot,
+};
+use crate::report::summary::{Concern, WorkloadSummary};
+use crate::report::tally::DisplayedFindingCounts;
+use crate::report::triage::WorkloadRisk;
 use crate::rules::maxmemory::headroom::SafeWriteRate;
 
 /// A workload with everything reported about it.
-pub(super) struct Row<'a> {
-    pub(super) standing: &'a Standing<'a>,
+pub(super) struct WorkloadRow<'a> {
+    pub(super) standing: &'a WorkloadSummary<'a>,
     /// The workload's team; empty if it has no team label.
     pub(super) team: &'a str,
     server: Option<&'a SavedServer>,
@@ -24,17 +29,24 @@ pub(super) struct Row<'a> {
 }
 
 /// Returns one table row for each workload, the worst first.
-pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'a>], team_label: &str) -> Vec<Row<'a>> {
+pub(super) fn build_rows_worst_first<'a>(
+    report: &'a SavedReport,
+    standings: &'a [WorkloadSummary<'a>],
+    team_label: &str,
+) -> Vec<WorkloadRow<'a>> {
     let mut rows = Vec::with_capacity(standings.len());
     for (index, standing) in standings.iter().enumerate() {
         let workload = standing.workload;
         let start = report.sections.snapshots.partition_point(|snapshot| snapshot.workload < index);
         let end = report.sections.snapshots.partition_point(|snapshot| snapshot.workload <= index);
-        let server = workload.servers.iter().min_by_key(|server| (server.headroom(), Reverse(load(server))));
-        let counts = Counts::of(&standing.counted).known;
-        rows.push(Row {
+        let server = workload
+            .servers
+            .iter()
+            .min_by_key(|server| (server.headroom(), Reverse(scaled_peak_to_limit_ratio(server))));
+        let counts = DisplayedFindingCounts::from_cause_groups(&standing.cause_groups).known;
+        rows.push(WorkloadRow {
             standing,
-            team: report.find_label(workload, team_label),
+            team: report.find_workload_or_namespace_label(workload, team_label),
             server: if standing.headroom.is_some() { server } else { None },
             snapshots: report.sections.snapshots.get(start..end).unwrap_or_default(),
             counts,
@@ -45,44 +57,45 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
     }
     rows.sort_by_cached_key(|row| {
         let headroom = row.standing.headroom.unwrap_or(Headroom::Enough);
-        let excess = if headroom == Headroom::Enough { None } else { row.server.map(load) };
+        let excess = if headroom == Headroom::Enough { None } else { row.server.map(scaled_peak_to_limit_ratio) };
         let serves = !row.standing.concerns.contains(&Concern::CannotServe);
-        (serves, row.standing.risk(), headroom, Reverse(excess), Reverse(row.counts))
+        (serves, row.standing.risk_level(), headroom, Reverse(excess), Reverse(row.counts))
     });
     rows
 }
 
-pub(super) fn render_headings(forecast: &Forecast) -> Markup {
+pub(super) fn render_column_headings(forecast: &WebhookForecast) -> Markup {
     html! {
         div.columns {
             span.name { "Workload" }
             span.memory { "Memory when full" }
             span.state { "Risk" }
             span.counts { "Findings" }
-            span.next { @if forecast.is_of_cluster() { "Next rollout" } @else { "At creation" } }
+            span.next { @if forecast.is_for_running_workloads() { "Next rollout" } @else { "At creation" } }
         }
     }
 }
 
-impl Row<'_> {
+impl WorkloadRow<'_> {
     /// Returns the write rate above which a snapshot takes `server` over its memory limit; `None` if the report has no
     /// such rate, as in reports from earlier releases.
-    pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<SafeWriteRate> {
+    pub(super) fn find_max_write_rate_during_snapshot(&self, server: &SavedServer) -> Option<SafeWriteRate> {
         let snapshot = self.snapshots.iter().find(|snapshot| snapshot.container == server.container)?;
         Some(SafeWriteRate(snapshot.writes_per_second))
     }
 
     /// Returns true if only a replica's output buffer takes the workload's peak memory above the limit.
-    pub(super) fn lacks_only_replica_buffer(&self) -> bool {
-        self.standing.headroom == Some(Headroom::Tight) && self.server.is_some_and(holds_snapshot)
+    pub(super) fn exceeds_limit_only_with_replica_buffer(&self) -> bool {
+        self.standing.headroom == Some(Headroom::Tight)
+            && self.server.is_some_and(exceeds_limit_only_with_replica_buffer)
     }
 
-    pub(super) fn render(&self, forecast: &Forecast, shows_file: bool) -> Markup {
+    pub(super) fn render_summary_line(&self, forecast: &WebhookForecast, shows_file: bool) -> Markup {
         let object = &self.standing.workload.object;
         html! {
             summary {
                 span.name {
-                    bdi { (self.standing.workload.component().unwrap_or(&object.name)) }
+                    bdi { (self.standing.workload.component_name().unwrap_or(&object.name)) }
                     span.kind {
                         (object.kind) @if !object.namespace.is_empty() { " in " bdi { (object.namespace) } }
                         @if !self.team.is_empty() { " · " bdi { (self.team) } }
@@ -91,72 +104,80 @@ impl Row<'_> {
                         @if let Some(file) = &self.standing.workload.file { span.kind { bdi { (file) } } }
                     }
                 }
-                span.memory { @if let Some(server) = self.server { (self.render_memory(server)) } }
-                span.state { (self.render_state()) }
-                span.counts { (self.render_counts()) }
-                span.next { (self.describe_next(forecast)) @if forecast.is_refused(object) { "; refused if created today" } }
+                span.memory { @if let Some(server) = self.server { (self.render_memory_cell(server)) } }
+                span.state { (self.render_risk_cell()) }
+                span.counts { (self.render_finding_counts()) }
+                span.next { (self.describe_predicted_webhook_action(forecast)) @if forecast.would_deny_creation(object) { "; refused if created today" } }
             }
         }
     }
 
-    fn render_memory(&self, server: &SavedServer) -> Markup {
+    fn render_memory_cell(&self, server: &SavedServer) -> Markup {
         let standing = self.standing;
         let outgrows = standing.concerns.contains(&Concern::OutOfMemory)
-            && standing.audited.as_ref().is_none_or(|audited| audited.risk.outgrows_memory == Outgrows::Now);
+            && standing
+                .audit_results
+                .as_ref()
+                .is_none_or(|audited| audited.risk.outgrows_memory == OutgrowsMemory::Now);
         // `SavedServer::needs` does not record whether the limit or maxmemory is unknown. If the data can outgrow the
         // memory, then maxmemory is unset and the limit is the unknown value.
         if outgrows && server.needs.is_some() && server.maxmemory_bytes.or(server.limit_bytes).is_none() {
             let unbounded = SavedServer { needs: None, ..server.clone() };
-            return html! { (bar(&unbounded)) small { "unbounded, limit unknown" } };
+            return html! { (render_memory_bar(&unbounded)) small { "unbounded, limit unknown" } };
         }
-        html! { (bar(server)) small { (figures(server)) } }
+        html! { (render_memory_bar(server)) small { (format_peak_and_limit(server)) } }
     }
 
     /// Renders the workload's risk with the same label as the text format. Only a workload without findings is green.
-    fn render_state(&self) -> Markup {
+    fn render_risk_cell(&self) -> Markup {
         let standing = self.standing;
-        let is_clean = standing.headroom == Some(Headroom::Enough) && standing.list_known().next().is_none();
-        let class = match standing.risk() {
+        let is_clean =
+            standing.headroom == Some(Headroom::Enough) && standing.list_unsuppressed_known_findings().next().is_none();
+        let class = match standing.risk_level() {
             _ if standing.concerns.contains(&Concern::CannotServe) => "deadly",
-            Risk::Dying | Risk::Open | Risk::WillDie => "deadly",
-            Risk::UntilRestart | Risk::Endangered => "tight",
+            WorkloadRisk::Dying | WorkloadRisk::Open | WorkloadRisk::WillDie => "deadly",
+            WorkloadRisk::UntilRestart | WorkloadRisk::Endangered => "tight",
             _ if standing.concerns.contains(&Concern::DataLoss) => "tight",
-            Risk::Low if standing.list_known().any(SavedFinding::is_denied) => "tight",
-            Risk::Low if is_clean => "enough",
-            Risk::Unknown | Risk::Low | Risk::Idle => "unknown",
+            WorkloadRisk::Low if standing.list_unsuppressed_known_findings().any(SavedFinding::is_denied) => "tight",
+            WorkloadRisk::Low if is_clean => "enough",
+            WorkloadRisk::Unknown | WorkloadRisk::Low | WorkloadRisk::Idle => "unknown",
         };
-        html! { span.risk.(class) { (standing.risk().words()) } " " small { (self.list_reasons().join(", ")) } }
+        html! { span.risk.(class) { (standing.risk_level().display_label()) } " " small { (self.list_risk_reasons().join(", ")) } }
     }
 
-    fn list_reasons(&self) -> Vec<&str> {
+    fn list_risk_reasons(&self) -> Vec<&str> {
         let standing = self.standing;
-        let incident = standing.audited.as_ref().and_then(|audited| audited.incidents.first());
-        let mut reasons: Vec<&str> = Vec::from_iter(incident.map(|incident| incident.label()));
+        let incident = standing.audit_results.as_ref().and_then(|audited| audited.incidents.first());
+        let mut reasons: Vec<&str> = Vec::from_iter(incident.map(|incident| incident.short_label()));
         for concern in &standing.concerns {
             reasons.push(match (concern, self.server) {
-                (Concern::OutOfMemory, Some(server)) if server.headroom().is_deadly() => verdict(server),
+                (Concern::OutOfMemory, Some(server)) if server.headroom().is_deadly() => label_memory_risk(server),
                 (Concern::NoPassword, _) => "no password",
-                _ => concern.words(),
+                _ => concern.display_phrase(),
             });
         }
-        match standing.risk() {
-            Risk::UntilRestart => reasons.push("capped until a restart"),
+        match standing.risk_level() {
+            WorkloadRisk::UntilRestart => reasons.push("capped until a restart"),
             _ if !reasons.is_empty() => {}
-            Risk::Idle => reasons.push("scaled to 0"),
-            Risk::Dying => reasons.push("refuses commands"),
-            Risk::Endangered => reasons.extend(standing.list_known().next().map(|finding| finding.rule.as_str())),
-            _ if standing.list_known().any(SavedFinding::is_denied) => reasons.push("but it breaks the policy"),
+            WorkloadRisk::Idle => reasons.push("scaled to 0"),
+            WorkloadRisk::Dying => reasons.push("refuses commands"),
+            WorkloadRisk::Endangered => {
+                reasons.extend(standing.list_unsuppressed_known_findings().next().map(|finding| finding.rule.as_str()))
+            }
+            _ if standing.list_unsuppressed_known_findings().any(SavedFinding::is_denied) => {
+                reasons.push("but it breaks the policy")
+            }
             _ if standing.headroom.is_none() => reasons.push("runs no server"),
             _ if standing.headroom == Some(Headroom::Enough) && self.counts != BySeverity::default() => {}
-            _ => reasons.extend(self.server.map(verdict)),
+            _ => reasons.extend(self.server.map(label_memory_risk)),
         }
         reasons
     }
 
-    fn render_counts(&self) -> Markup {
+    fn render_finding_counts(&self) -> Markup {
         let BySeverity { high, medium, low, info } = self.counts;
         let suppressed = self.standing.findings.iter().filter(|finding| !finding.counts()).count();
-        let unknown = Counts::of(&self.standing.counted).unknown;
+        let unknown = DisplayedFindingCounts::from_cause_groups(&self.standing.cause_groups).unknown;
         let counts = [
             (high, "high"),
             (medium, "medium"),
@@ -177,19 +198,21 @@ impl Row<'_> {
     }
 
     /// Returns a short label for the webhook's action on the workload at its creation or next rollout.
-    fn describe_next(&self, forecast: &Forecast) -> String {
+    fn describe_predicted_webhook_action(&self, forecast: &WebhookForecast) -> String {
         let object = &self.standing.workload.object;
-        let outlooks: Vec<Outlook> =
-            self.standing.findings.iter().filter_map(|finding| forecast.outlook(finding)).collect();
-        let fixed = outlooks.iter().filter(|outlook| outlook.is_fixed()).count();
-        match forecast.rollout(object) {
-            _ if forecast.why_excluded(object).is_some() => "webhook off".to_owned(),
+        let outlooks: Vec<PredictedOutcome> =
+            self.standing.findings.iter().filter_map(|finding| forecast.predict_outcome(finding)).collect();
+        let fixed = outlooks.iter().filter(|outlook| outlook.is_fixed_by_webhook()).count();
+        match forecast.find_next_rollout(object) {
+            _ if forecast.find_namespace_exclusion_reason(object).is_some() => "webhook off".to_owned(),
             Some(rollout) if !rollout.denied.is_empty() => "denied".to_owned(),
-            None if !forecast.is_of_cluster() && self.standing.findings.iter().any(|finding| finding.is_denied()) => {
+            None if !forecast.is_for_running_workloads()
+                && self.standing.findings.iter().any(|finding| finding.is_denied()) =>
+            {
                 "denied".to_owned()
             }
             _ if fixed > 0 => format!("the webhook would fix {fixed} of {}", outlooks.len()),
-            None if forecast.is_of_cluster() => "no rollouts".to_owned(),
+            None if forecast.is_for_running_workloads() => "no rollouts".to_owned(),
             Some(rollout) if rollout.outcome == "patched" => "patched".to_owned(),
             _ => "no change".to_owned(),
         }

@@ -11,18 +11,18 @@ const MAX_COLUMNS: usize = 24;
 const MIN_COLUMNS: usize = 8;
 const HEIGHT: usize = 120;
 
-pub(super) fn trend(points: &[TrendPoint]) -> Markup {
+pub(super) fn render_trend_section(points: &[TrendPoint]) -> Markup {
     if points.len() < 2 {
         return html! {};
     }
     let shown = points.get(points.len().saturating_sub(MAX_COLUMNS)..).unwrap_or_default();
-    let max_findings = shown.iter().map(count_findings).max().unwrap_or_default().max(1);
+    let max_findings = shown.iter().map(count_findings_above_info).max().unwrap_or_default().max(1);
     html! {
         section aria-labelledby="trend" {
             h2 #trend { "Over time" }
             // The chart is hidden from screen readers, because the table below it has the same numbers.
             svg.trend width="100%" height=(HEIGHT) aria-hidden="true" {
-                @for (index, point) in shown.iter().enumerate() { (render_column(point, index, shown.len().max(MIN_COLUMNS), max_findings)) }
+                @for (index, point) in shown.iter().enumerate() { (render_stacked_chart_column(point, index, shown.len().max(MIN_COLUMNS), max_findings)) }
             }
             ul.legend aria-hidden="true" {
                 @for name in ["high", "medium", "low"] { li { span.swatch.(name) {} (name) } }
@@ -35,19 +35,24 @@ pub(super) fn trend(points: &[TrendPoint]) -> Markup {
                             @for name in ["High", "Medium", "Low", "New", "Fixed"] { th scope="col" { (name) } }
                         }
                     }
-                    tbody { @for point in shown { (render_row(point)) } }
+                    tbody { @for point in shown { (render_trend_table_row(point)) } }
                 }
             }
         }
     }
 }
 
-fn count_findings(point: &TrendPoint) -> usize {
+fn count_findings_above_info(point: &TrendPoint) -> usize {
     point.findings.high + point.findings.medium + point.findings.low
 }
 
 /// Renders the chart column of one report, stacked by severity with the highest severity at the bottom.
-fn render_column(point: &TrendPoint, column_index: usize, column_count: usize, max_findings: usize) -> Markup {
+fn render_stacked_chart_column(
+    point: &TrendPoint,
+    column_index: usize,
+    column_count: usize,
+    max_findings: usize,
+) -> Markup {
     let mut top = HEIGHT;
     let mut pieces = Vec::with_capacity(3);
     for (class, count) in
@@ -66,7 +71,7 @@ fn render_column(point: &TrendPoint, column_index: usize, column_count: usize, m
     }
 }
 
-fn render_row(point: &TrendPoint) -> Markup {
+fn render_trend_table_row(point: &TrendPoint) -> Markup {
     let change = |count: Option<usize>| count.map_or_else(String::new, |count| count.to_string());
     html! {
         tr {

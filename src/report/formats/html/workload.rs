@@ -2,45 +2,45 @@
 
 use maud::{Markup, html};
 
-use super::amount::amount;
-use super::memory::{bar, explain, legend};
-use super::row::Row;
+use super::amount::format_bytes;
+use super::memory::{explain_memory_risk, render_memory_bar, render_memory_breakdown};
+use super::row::WorkloadRow;
 use crate::policy::Action;
-use crate::report::forecast::{Forecast, Outlook};
-use crate::report::page::counted;
-use crate::report::rollout::LOWERED;
+use crate::report::forecast::{PredictedOutcome, WebhookForecast};
+use crate::report::page::format_count_with_noun;
+use crate::report::rollout::REQUEST_LOWERED_MESSAGE;
 use crate::report::saved::{Headroom, SavedFinding, SavedRollout, SavedServer};
-use crate::report::tally::Counted;
+use crate::report::tally::FindingsWithSameCause;
 use crate::rules::{self, Harm};
 
-pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
+pub(super) fn render_workload_details(row: &WorkloadRow, forecast: &WebhookForecast) -> Markup {
     let workload = row.standing.workload;
     html! {
         div.story {
-            p.facts { (render_facts(row)) }
-            @if let Some(audited) = &row.standing.audited { (audited.render_details()) }
+            p.facts { (render_topology_file_and_labels(row)) }
+            @if let Some(audited) = &row.standing.audit_results { (audited.render_incidents_and_memory_usage()) }
             @if row.standing.headroom.is_some() {
-                @for server in &workload.servers { (render_server(row, server)) }
+                @for server in &workload.servers { (render_server_memory_details(row, server)) }
             }
-            @if let Some(why) = forecast.why_excluded(&workload.object) {
+            @if let Some(why) = forecast.find_namespace_exclusion_reason(&workload.object) {
                 p.rollout { "The webhook is off for its namespace: " (why) "." }
-            } @else if let Some(rollout) = forecast.rollout(&workload.object) {
-                (render_rollout(rollout))
-                @if forecast.is_lowered(&workload.object) { p.rollout { "Next rollout: " (LOWERED) "." } }
+            } @else if let Some(rollout) = forecast.find_next_rollout(&workload.object) {
+                (render_next_rollout(rollout))
+                @if forecast.will_lower_memory_request(&workload.object) { p.rollout { "Next rollout: " (REQUEST_LOWERED_MESSAGE) "." } }
             }
-            (render_findings(&row.standing.findings, &row.standing.counted, forecast))
+            (render_findings(&row.standing.findings, &row.standing.cause_groups, forecast))
         }
     }
 }
 
-fn render_facts(row: &Row) -> Markup {
+fn render_topology_file_and_labels(row: &WorkloadRow) -> Markup {
     let workload = row.standing.workload;
     html! {
         (workload.topology)
         @if let Some(replicas) = workload.replicas {
             ", " (replicas) @if replicas == 1 { " replica" } @else { " replicas" }
         }
-        @if let Some(purpose) = &row.standing.purpose { " · " bdi { (render_text(&purpose.to_string())) } }
+        @if let Some(purpose) = &row.standing.purpose { " · " bdi { (render_with_inline_code(&purpose.to_string())) } }
         @if let Some(file) = &workload.file { " · " bdi { (file) @if let Some(line) = workload.line { ":" (line) } } }
         @for (key, value) in &workload.labels { " " span.label { bdi { (key) "=" (value) } } }
     }
@@ -48,11 +48,12 @@ fn render_facts(row: &Row) -> Markup {
 
 /// Renders the memory details of one server. The workload's row already shows one bar, so a server gets its own bar
 /// only if the workload has several servers.
-fn render_server(row: &Row, server: &SavedServer) -> Markup {
-    let mut violated_rules = row.standing.list_known().filter_map(|finding| rules::entry(&finding.rule));
+fn render_server_memory_details(row: &WorkloadRow, server: &SavedServer) -> Markup {
+    let mut violated_rules =
+        row.standing.list_unsuppressed_known_findings().filter_map(|finding| rules::entry(&finding.rule));
     let is_disputed =
         server.headroom() == Headroom::Enough && violated_rules.any(|entry| entry.traits.harm == Some(Harm::OomKill));
-    let amount_or_none = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), amount);
+    let amount_or_none = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), format_bytes);
     let amount_or_unknown = |bytes: Option<u64>| {
         if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { amount_or_none(bytes) }
     };
@@ -62,10 +63,10 @@ fn render_server(row: &Row, server: &SavedServer) -> Markup {
             @if is_disputed {
                 p { "The bar stays within the limit, but a finding below shows a risk that it leaves out." }
             } @else {
-                p { (explain(server)) }
+                p { (explain_memory_risk(server)) }
             }
-            @if row.standing.workload.servers.len() > 1 { (bar(server)) }
-            (legend(server, row.borne_rate(server)))
+            @if row.standing.workload.servers.len() > 1 { (render_memory_bar(server)) }
+            (render_memory_breakdown(server, row.find_max_write_rate_during_snapshot(server)))
             dl {
                 div { dt { "Memory request" } dd { (amount_or_none(server.request_bytes)) } }
                 div { dt { "Memory limit" } dd { (amount_or_unknown(server.limit_bytes)) } }
@@ -86,32 +87,40 @@ fn render_server(row: &Row, server: &SavedServer) -> Markup {
     }
 }
 
-fn render_rollout(rollout: &SavedRollout) -> Markup {
+fn render_next_rollout(rollout: &SavedRollout) -> Markup {
     let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
     html! {
         @if !rules.is_empty() {
             p.rollout {
                 "Next rollout: " strong { (rollout.outcome) } " by " (rules.join(", ")) "."
                 @if let Some(bytes) = rollout.exceeds_nodes_bytes {
-                    " " strong { "Its Pods will wait for a larger node" } ": each then requests " (amount(bytes)) "."
+                    " " strong { "Its Pods will wait for a larger node" } ": each then requests " (format_bytes(bytes)) "."
                 }
             }
         }
     }
 }
 
-fn render_findings(findings: &[&SavedFinding], same_cause_groups: &[Counted], forecast: &Forecast) -> Markup {
+fn render_findings(
+    findings: &[&SavedFinding],
+    same_cause_groups: &[FindingsWithSameCause],
+    forecast: &WebhookForecast,
+) -> Markup {
     html! {
         @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, same_cause_groups, forecast)) } } }
     }
 }
 
-fn render_finding(finding: &SavedFinding, same_cause_groups: &[Counted], forecast: &Forecast) -> Markup {
+fn render_finding(
+    finding: &SavedFinding,
+    same_cause_groups: &[FindingsWithSameCause],
+    forecast: &WebhookForecast,
+) -> Markup {
     let cause =
         same_cause_groups.iter().find(|counted| counted.others.iter().any(|other| std::ptr::eq(*other, finding)));
-    let outcome = match forecast.outlook(finding) {
-        Some(Outlook::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
-        None | Some(Outlook::Stays) => None,
+    let outcome = match forecast.predict_outcome(finding) {
+        Some(PredictedOutcome::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
+        None | Some(PredictedOutcome::Stays) => None,
         Some(outlook) => Some(outlook.description()),
     };
     html! {
@@ -121,8 +130,8 @@ fn render_finding(finding: &SavedFinding, same_cause_groups: &[Counted], forecas
                 @if let Some(outcome) = outcome { " " small { (outcome) } }
                 @if let Some(cause) = cause { " " small { "(counted with " (cause.lead.rule) ")" } }
             }
-            p { bdi { (render_text(&finding.message)) } }
-            @if let Some(advice) = finding.advice() { p.advice { bdi { (render_text(&advice)) } } }
+            p { bdi { (render_with_inline_code(&finding.message)) } }
+            @if let Some(advice) = finding.advice() { p.advice { bdi { (render_with_inline_code(&advice)) } } }
             @if let Some(by) = &finding.suppressed_by { p { "Suppressed by " bdi { (by) } } }
             p.place { bdi { (finding.place()) } }
         }
@@ -130,7 +139,7 @@ fn render_finding(finding: &SavedFinding, same_cause_groups: &[Counted], forecas
 }
 
 /// Renders a message, and formats the text between backticks as code.
-fn render_text(text: &str) -> Markup {
+fn render_with_inline_code(text: &str) -> Markup {
     if !text.matches('`').count().is_multiple_of(2) {
         return html! { (text) };
     }
@@ -140,10 +149,10 @@ fn render_text(text: &str) -> Markup {
 }
 
 /// Renders the findings that belong to no workload, which are the findings on exceptions.
-pub(super) fn render_others(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
+pub(super) fn render_exception_findings(findings: &[&SavedFinding], forecast: &WebhookForecast) -> Markup {
     html! {
         @if !findings.is_empty() {
-            section { h2 { (counted(findings.len(), "finding")) " on exceptions" } (render_findings(findings, &[], forecast)) }
+            section { h2 { (format_count_with_noun(findings.len(), "finding")) " on exceptions" } (render_findings(findings, &[], forecast)) }
         }
     }
 }

@@ -6,14 +6,14 @@ mod uri;
 use std::collections::BTreeMap;
 
 use self::model::{
-    Artifact, ArtifactChange, Content, Driver, FileLocation, Fix, Invocation, Level, Log, LogicalLocation, Message,
-    Notification, PhysicalLocation, Position, Region, Replacement, Rule, RuleDefault, Run, SarifLocation, SarifResult,
-    Suppression, Tool,
+    Artifact, ArtifactChange, Driver, FileLocation, Log, LogicalLocation, Notification, PhysicalLocation, Region,
+    RuleDefault, SarifContent, SarifFix, SarifInvocation, SarifLevel, SarifLocation, SarifMessage, SarifPosition,
+    SarifReplacement, SarifResult, SarifRule, SarifRun, SarifTool, Suppression,
 };
-use super::checkout::Checkout;
+use super::checkout::RepositoryCheckout;
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::report::difference::{DiffStatus, Difference};
-use crate::report::forecast::Forecast;
+use crate::report::forecast::WebhookForecast;
 use crate::report::saved::{SavedEdit, SavedFinding, SavedRelated, SavedReport, SavedUnread};
 use crate::rules::{self, Severity};
 
@@ -26,71 +26,75 @@ const LINE_HASH: &str = "primaryLocationLineHash";
 const MAX_RESULTS: usize = 25_000;
 
 /// A finding, and its status if two reports were compared.
-type Entry<'a> = (&'a SavedFinding, Option<DiffStatus>);
+type FindingWithStatus<'a> = (&'a SavedFinding, Option<DiffStatus>);
 
 /// Builds the SARIF log of a report. Suppressed findings and unknown facts are omitted unless `include_all` is set,
 /// because GitHub opens an alert for every result, whatever its `kind`, `suppressions` and `baselineState` are.
-pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, include_all: bool, checkout: &Checkout) -> Log<'a> {
+pub(super) fn build_report_log<'a>(
+    report: &'a SavedReport,
+    forecast: &WebhookForecast,
+    include_all: bool,
+    checkout: &RepositoryCheckout,
+) -> Log<'a> {
     let findings = report.findings.iter().filter(|finding| include_all || finding.counts() && !finding.is_unknown());
-    let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
+    let mut entries: Vec<FindingWithStatus> = findings.map(|finding| (finding, None)).collect();
     let mut notifications: Vec<Notification> =
         report.unread.iter().chain(&report.not_judged).map(|unread| build_notification(unread, checkout)).collect();
     for notification in notifications.iter_mut().take(report.unread_redis) {
-        notification.level = Level::Error;
+        notification.level = SarifLevel::Error;
     }
-    notifications.extend(report.incident_notes().iter().map(|note| build_notification(note, checkout)));
+    notifications.extend(report.list_incidents_as_notes().iter().map(|note| build_notification(note, checkout)));
     if !include_all {
-        notifications.extend(keep_most_severe(&mut entries));
+        notifications.extend(truncate_to_github_result_limit(&mut entries));
     }
-    log_of(entries, notifications, forecast, checkout)
+    build_log_from_findings(entries, notifications, forecast, checkout)
 }
 
 /// Keeps only the `MAX_RESULTS` most urgent findings, and returns a notification if any were dropped.
-fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
+fn truncate_to_github_result_limit(entries: &mut Vec<FindingWithStatus>) -> Option<Notification> {
     let left_out = entries.len().checked_sub(MAX_RESULTS).filter(|left_out| *left_out > 0)?;
     entries.sort_by_key(|(finding, _)| finding.urgency());
     entries.truncate(MAX_RESULTS);
     let text = format!("GitHub takes {MAX_RESULTS} results, so {left_out} are left out; --sarif-all keeps them");
-    Some(Notification { level: Level::Warning, message: Message::new(&text), locations: Vec::new() })
+    Some(Notification { level: SarifLevel::Warning, message: SarifMessage::new(&text), locations: Vec::new() })
 }
 
 /// Builds the notification for an input that is unreadable or not judged. Such an input is not a SARIF result.
-fn build_notification(unread: &SavedUnread, checkout: &Checkout) -> Notification {
+fn build_notification(unread: &SavedUnread, checkout: &RepositoryCheckout) -> Notification {
     let region = unread.line.map(|line| Region {
-        start: Position { start_line: line, start_column: None },
+        start: SarifPosition { start_line: line, start_column: None },
         end_line: None,
         end_column: None,
     });
-    let physical = unread
-        .file
-        .as_ref()
-        .map(|file| FileLocation { physical_location: build_physical_location(&checkout.path_of(file), region) });
+    let physical = unread.file.as_ref().map(|file| FileLocation {
+        physical_location: build_physical_location(&checkout.path_from_repository_root(file), region),
+    });
     Notification {
-        level: Level::Warning,
-        message: Message::new(&unread.why),
+        level: SarifLevel::Warning,
+        message: SarifMessage::new(&unread.why),
         locations: physical.into_iter().collect(),
     }
 }
 
 /// Builds the SARIF log of a difference. It has the findings of the later report, and with `include_all` also the
 /// findings that only the earlier report has.
-pub(super) fn log_of_difference<'a>(
+pub(super) fn build_difference_log<'a>(
     difference: &Difference<'a>,
-    forecast: &Forecast,
+    forecast: &WebhookForecast,
     include_all: bool,
-    checkout: &Checkout,
+    checkout: &RepositoryCheckout,
 ) -> Log<'a> {
-    let mut entries: Vec<Entry> = Vec::with_capacity(difference.findings.len());
+    let mut entries: Vec<FindingWithStatus> = Vec::with_capacity(difference.findings.len());
     for compared in &difference.findings {
         if include_all || matches!(compared.status, DiffStatus::New | DiffStatus::Worse | DiffStatus::Unchanged) {
             entries.push((compared.finding, Some(compared.status)));
         }
     }
-    let notification = if include_all { None } else { keep_most_severe(&mut entries) };
-    log_of(entries, notification.into_iter().collect(), forecast, checkout)
+    let notification = if include_all { None } else { truncate_to_github_result_limit(&mut entries) };
+    build_log_from_findings(entries, notification.into_iter().collect(), forecast, checkout)
 }
 
-fn map_status(status: DiffStatus) -> &'static str {
+fn to_sarif_baseline_state(status: DiffStatus) -> &'static str {
     match status {
         DiffStatus::New => "new",
         DiffStatus::Worse => "updated",
@@ -100,11 +104,11 @@ fn map_status(status: DiffStatus) -> &'static str {
     }
 }
 
-fn log_of<'a>(
-    findings: Vec<Entry<'a>>,
+fn build_log_from_findings<'a>(
+    findings: Vec<FindingWithStatus<'a>>,
     notifications: Vec<Notification>,
-    forecast: &Forecast,
-    checkout: &Checkout,
+    forecast: &WebhookForecast,
+    checkout: &RepositoryCheckout,
 ) -> Log<'a> {
     let mut indices = BTreeMap::new();
     for (finding, _) in &findings {
@@ -116,13 +120,13 @@ fn log_of<'a>(
     let driver = Driver {
         name: "Plimsoll",
         semantic_version: env!("CARGO_PKG_VERSION"),
-        rules: rules.into_iter().map(|(id, _)| build_rule(id)).collect(),
+        rules: rules.into_iter().map(|(id, _)| build_rule_descriptor(id)).collect(),
     };
     let mut results = Vec::with_capacity(findings.len());
     for (finding, status) in findings {
         let rule_index = indices.get(finding.rule.as_str()).copied().unwrap_or_default();
         let mut result = build_result(finding, rule_index, forecast, checkout);
-        result.baseline_state = status.map(map_status);
+        result.baseline_state = status.map(to_sarif_baseline_state);
         if status == Some(DiffStatus::Suppressed) {
             result.suppressions.push(build_suppression("suppressed in the later report"));
         }
@@ -130,53 +134,55 @@ fn log_of<'a>(
     }
     let mut invocations = Vec::new();
     if !notifications.is_empty() {
-        let execution_successful = !notifications.iter().any(|notification| matches!(notification.level, Level::Error));
-        invocations.push(Invocation { execution_successful, notifications });
+        let execution_successful =
+            !notifications.iter().any(|notification| matches!(notification.level, SarifLevel::Error));
+        invocations.push(SarifInvocation { execution_successful, notifications });
     }
     Log {
         schema: "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json",
         version: "2.1.0",
-        runs: [Run { tool: Tool { driver }, column_kind: "unicodeCodePoints", invocations, results }],
+        runs: [SarifRun { tool: SarifTool { driver }, column_kind: "unicodeCodePoints", invocations, results }],
     }
 }
 
 /// Builds the SARIF description of a built-in rule or notice. A custom rule is defined only in its policy, so its id
 /// serves as its description.
-fn build_rule(id: &str) -> Rule<'_> {
+fn build_rule_descriptor(id: &str) -> SarifRule<'_> {
     let entry = rules::entry(id).map(|entry| (entry.info.summary, entry.info.page, entry.info.severity));
     let known = entry.or_else(|| rules::notice(id).map(|notice| (notice.summary, notice.page, notice.severity)));
     let (summary, page, severity) = known.unwrap_or((id, id, Severity::Info));
-    Rule {
+    SarifRule {
         id,
-        short_description: Message::new(summary),
-        full_description: Message::new(summary),
-        help: Message { text: page.to_owned(), markdown: Some(page.to_owned()) },
-        default_configuration: known.map(|_| RuleDefault { level: map_severity(severity) }),
+        short_description: SarifMessage::new(summary),
+        full_description: SarifMessage::new(summary),
+        help: SarifMessage { text: page.to_owned(), markdown: Some(page.to_owned()) },
+        default_configuration: known.map(|_| RuleDefault { level: to_sarif_level(severity) }),
     }
 }
 
-fn map_severity(severity: Severity) -> Level {
+fn to_sarif_level(severity: Severity) -> SarifLevel {
     match severity {
-        Severity::High => Level::Error,
-        Severity::Medium => Level::Warning,
-        Severity::Low | Severity::Info => Level::Note,
+        Severity::High => SarifLevel::Error,
+        Severity::Medium => SarifLevel::Warning,
+        Severity::Low | Severity::Info => SarifLevel::Note,
     }
 }
 
 fn build_result<'a>(
     finding: &'a SavedFinding,
     rule_index: usize,
-    forecast: &Forecast,
-    checkout: &Checkout,
+    forecast: &WebhookForecast,
+    checkout: &RepositoryCheckout,
 ) -> SarifResult<'a> {
-    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
+    let advice = forecast.format_advice_with_outcome(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
     // An unknown fact is neither a pass nor a failure, so its SARIF result has the kind `open` and no level.
     let (kind, level) =
-        if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
-    let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related, checkout));
+        if finding.is_unknown() { ("open", SarifLevel::None) } else { ("fail", to_sarif_level(finding.severity)) };
+    let related =
+        finding.related.iter().enumerate().map(|(index, related)| build_related_location(index, related, checkout));
     let mut partial_fingerprints = BTreeMap::from([(FINGERPRINT, finding.fingerprint.as_str())]);
-    if finding.real_file().is_none() {
+    if finding.file_on_disk().is_none() {
         partial_fingerprints.insert(LINE_HASH, &finding.fingerprint);
     }
     SarifResult {
@@ -185,7 +191,7 @@ fn build_result<'a>(
         kind,
         level,
         baseline_state: None,
-        message: Message::new(&text),
+        message: SarifMessage::new(&text),
         locations: [build_location(finding, checkout)],
         related_locations: related.collect(),
         partial_fingerprints,
@@ -194,14 +200,14 @@ fn build_result<'a>(
     }
 }
 
-fn build_location(finding: &SavedFinding, checkout: &Checkout) -> SarifLocation {
+fn build_location(finding: &SavedFinding, checkout: &RepositoryCheckout) -> SarifLocation {
     // GitHub refuses the whole log if a result lacks a file and a line, so both get a default.
     let region = Region {
-        start: Position { start_line: finding.line.unwrap_or(1), start_column: finding.column },
+        start: SarifPosition { start_line: finding.line.unwrap_or(1), start_column: finding.column },
         end_line: finding.end_line,
         end_column: finding.end_column,
     };
-    let path = finding.file.as_ref().map_or_else(|| finding.path(), |file| checkout.path_of(file));
+    let path = finding.file.as_ref().map_or_else(|| finding.path(), |file| checkout.path_from_repository_root(file));
     SarifLocation {
         id: None,
         message: None,
@@ -210,21 +216,24 @@ fn build_location(finding: &SavedFinding, checkout: &Checkout) -> SarifLocation 
     }
 }
 
-fn related_location(index: usize, related: &SavedRelated, checkout: &Checkout) -> SarifLocation {
+fn build_related_location(index: usize, related: &SavedRelated, checkout: &RepositoryCheckout) -> SarifLocation {
     // GitHub also requires a file and a line for each related location.
-    let start = Position { start_line: related.line.unwrap_or(1), start_column: related.column };
+    let start = SarifPosition { start_line: related.line.unwrap_or(1), start_column: related.column };
     let region = Region { start, end_line: None, end_column: None };
-    let path = related.file.as_ref().map_or_else(|| related.path(), |file| checkout.path_of(file));
+    let path = related
+        .file
+        .as_ref()
+        .map_or_else(|| related.file_or_synthetic_path(), |file| checkout.path_from_repository_root(file));
     SarifLocation {
         id: Some(index + 1),
-        message: Some(Message::new(&related.label)),
+        message: Some(SarifMessage::new(&related.label)),
         physical_location: Some(build_physical_location(&path, Some(region))),
         logical_locations: [build_logical_location(&related.object, &related.at)],
     }
 }
 
 fn build_physical_location(path: &str, region: Option<Region>) -> PhysicalLocation {
-    PhysicalLocation { artifact_location: Artifact { uri: uri::of_file(path) }, region }
+    PhysicalLocation { artifact_location: Artifact { uri: uri::file_path_to_uri(path) }, region }
 }
 
 fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
@@ -232,30 +241,30 @@ fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
 }
 
 /// Builds the SARIF fix of a finding; `None` unless the fix only replaces existing text in files.
-fn build_fix(finding: &SavedFinding, checkout: &Checkout) -> Option<Fix> {
+fn build_fix(finding: &SavedFinding, checkout: &RepositoryCheckout) -> Option<SarifFix> {
     let fix = finding.fix.as_ref().filter(|fix| !fix.edits.is_empty())?;
-    let mut files: BTreeMap<&str, Vec<Replacement>> = BTreeMap::new();
+    let mut files: BTreeMap<&str, Vec<SarifReplacement>> = BTreeMap::new();
     for edit in &fix.edits {
         files.entry(&edit.file).or_default().push(build_replacement(edit));
     }
     let mut artifact_changes = Vec::with_capacity(files.len());
     for (file, replacements) in files {
         artifact_changes.push(ArtifactChange {
-            artifact_location: Artifact { uri: uri::of_file(&checkout.path_of(file)) },
+            artifact_location: Artifact { uri: uri::file_path_to_uri(&checkout.path_from_repository_root(file)) },
             replacements,
         });
     }
-    Some(Fix { description: Message::new(&fix.description), artifact_changes })
+    Some(SarifFix { description: SarifMessage::new(&fix.description), artifact_changes })
 }
 
-fn build_replacement(edit: &SavedEdit) -> Replacement {
-    Replacement {
+fn build_replacement(edit: &SavedEdit) -> SarifReplacement {
+    SarifReplacement {
         deleted_region: Region {
-            start: Position { start_line: edit.line, start_column: Some(edit.column) },
+            start: SarifPosition { start_line: edit.line, start_column: Some(edit.column) },
             end_line: Some(edit.line),
             end_column: Some(edit.end_column),
         },
-        inserted_content: Content { text: edit.text.clone() },
+        inserted_content: SarifContent { text: edit.text.clone() },
     }
 }
 

@@ -9,22 +9,22 @@ pub(in crate::report::formats) struct Log<'a> {
     #[serde(rename = "$schema")]
     pub(super) schema: &'static str,
     pub(super) version: &'static str,
-    pub(super) runs: [Run<'a>; 1],
+    pub(super) runs: [SarifRun<'a>; 1],
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Run<'a> {
-    pub(super) tool: Tool<'a>,
+pub(super) struct SarifRun<'a> {
+    pub(super) tool: SarifTool<'a>,
     pub(super) column_kind: &'static str,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) invocations: Vec<Invocation>,
+    pub(super) invocations: Vec<SarifInvocation>,
     pub(super) results: Vec<SarifResult<'a>>,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Invocation {
+pub(super) struct SarifInvocation {
     pub(super) execution_successful: bool,
     #[serde(rename = "toolExecutionNotifications")]
     pub(super) notifications: Vec<Notification>,
@@ -32,8 +32,8 @@ pub(super) struct Invocation {
 
 #[derive(Debug, Serialize)]
 pub(super) struct Notification {
-    pub(super) level: Level,
-    pub(super) message: Message,
+    pub(super) level: SarifLevel,
+    pub(super) message: SarifMessage,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) locations: Vec<FileLocation>,
 }
@@ -45,7 +45,7 @@ pub(super) struct FileLocation {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Tool<'a> {
+pub(super) struct SarifTool<'a> {
     pub(super) driver: Driver<'a>,
 }
 
@@ -54,28 +54,28 @@ pub(super) struct Tool<'a> {
 pub(super) struct Driver<'a> {
     pub(super) name: &'static str,
     pub(super) semantic_version: &'static str,
-    pub(super) rules: Vec<Rule<'a>>,
+    pub(super) rules: Vec<SarifRule<'a>>,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Rule<'a> {
+pub(super) struct SarifRule<'a> {
     pub(super) id: &'a str,
-    pub(super) short_description: Message,
-    pub(super) full_description: Message,
-    pub(super) help: Message,
+    pub(super) short_description: SarifMessage,
+    pub(super) full_description: SarifMessage,
+    pub(super) help: SarifMessage,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) default_configuration: Option<RuleDefault>,
 }
 
 #[derive(Debug, Serialize)]
 pub(super) struct RuleDefault {
-    pub(super) level: Level,
+    pub(super) level: SarifLevel,
 }
 
 #[derive(Debug, Clone, Copy, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Level {
+pub(super) enum SarifLevel {
     None,
     Note,
     Warning,
@@ -88,22 +88,22 @@ pub(super) struct SarifResult<'a> {
     pub(super) rule_id: &'a str,
     pub(super) rule_index: usize,
     pub(super) kind: &'static str,
-    pub(super) level: Level,
+    pub(super) level: SarifLevel,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) baseline_state: Option<&'static str>,
-    pub(super) message: Message,
+    pub(super) message: SarifMessage,
     pub(super) locations: [SarifLocation; 1],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) related_locations: Vec<SarifLocation>,
     pub(super) partial_fingerprints: BTreeMap<&'static str, &'a str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) fixes: Vec<Fix>,
+    pub(super) fixes: Vec<SarifFix>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) suppressions: Vec<Suppression<'a>>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Message {
+pub(super) struct SarifMessage {
     pub(super) text: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) markdown: Option<String>,
@@ -115,7 +115,7 @@ pub(super) struct SarifLocation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) id: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) message: Option<Message>,
+    pub(super) message: Option<SarifMessage>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) physical_location: Option<PhysicalLocation>,
     pub(super) logical_locations: [LogicalLocation; 1],
@@ -139,7 +139,7 @@ pub(super) struct Artifact {
 #[serde(rename_all = "camelCase")]
 pub(super) struct Region {
     #[serde(flatten)]
-    pub(super) start: Position,
+    pub(super) start: SarifPosition,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) end_line: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -148,7 +148,7 @@ pub(super) struct Region {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Position {
+pub(super) struct SarifPosition {
     pub(super) start_line: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) start_column: Option<usize>,
@@ -163,8 +163,8 @@ pub(super) struct LogicalLocation {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Fix {
-    pub(super) description: Message,
+pub(super) struct SarifFix {
+    pub(super) description: SarifMessage,
     pub(super) artifact_changes: Vec<ArtifactChange>,
 }
 
@@ -172,18 +172,18 @@ pub(super) struct Fix {
 #[serde(rename_all = "camelCase")]
 pub(super) struct ArtifactChange {
     pub(super) artifact_location: Artifact,
-    pub(super) replacements: Vec<Replacement>,
+    pub(super) replacements: Vec<SarifReplacement>,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Replacement {
+pub(super) struct SarifReplacement {
     pub(super) deleted_region: Region,
-    pub(super) inserted_content: Content,
+    pub(super) inserted_content: SarifContent,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Content {
+pub(super) struct SarifContent {
     pub(super) text: String,
 }
 
@@ -193,7 +193,7 @@ pub(super) struct Suppression<'a> {
     pub(super) justification: &'a str,
 }
 
-impl Message {
+impl SarifMessage {
     /// Creates a message from plain text. Brackets and braces are escaped, because SARIF reads `[text](url)` as a link
     /// (SARIF 2.1.0, 3.11.6) and `{0}` as a placeholder (3.11.5).
     pub(super) fn new(text: &str) -> Self {

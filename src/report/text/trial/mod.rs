@@ -8,46 +8,48 @@ use std::time::Duration;
 
 use anstyle::Style;
 
-use self::object::{BAD, write_object};
+use self::object::{ERROR_STYLE, write_apply_result};
 use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
-use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialStory};
+use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialWithSettings};
 use crate::rules::ruleset::{Ruleset, should_try_demo_use_bounded_profile};
 
 impl ToText for Trial {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        TrialStory { trial: self, demo_ruleset: Ruleset::FIRST, options: "" }.write_text(page)
+        TrialWithSettings { trial: self, demo_ruleset: Ruleset::FIRST, options: "" }.write_text(page)
     }
 }
 
-impl ToText for TrialStory<'_> {
+impl ToText for TrialWithSettings<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         self.trial.events.iter().try_for_each(|event| write_event(page, self, event))
     }
 }
 
-fn write_event(page: &mut Page<'_>, trial_text: &TrialStory, event: &TrialEvent) -> io::Result<()> {
+fn write_event(page: &mut Page<'_>, trial_text: &TrialWithSettings, event: &TrialEvent) -> io::Result<()> {
     match event {
-        TrialEvent::Problem(diagnostic) => write_wrapped(page, 2, BAD, &diagnostic.to_string()),
-        TrialEvent::NothingToTry => write_text(page, "Nothing to try: no Kubernetes object could be read."),
-        TrialEvent::WebhookStarted(address) => write_text(
+        TrialEvent::Problem(diagnostic) => write_wrapped(page, 2, ERROR_STYLE, &diagnostic.to_string()),
+        TrialEvent::NothingToTry => write_paragraph(page, "Nothing to try: no Kubernetes object could be read."),
+        TrialEvent::WebhookStarted(address) => write_paragraph(
             page,
             &format!(
                 "This is the webhook that `plimsoll serve` runs, on {address} with a temporary certificate, called as an API server would call it. Nothing is installed, no cluster is touched."
             ),
         ),
-        TrialEvent::Stage(stage) => write_stage(page, stage, trial_text.demo_ruleset),
-        TrialEvent::Object(object) => write_object(page, object),
-        TrialEvent::PassedUnchanged(number) => write_text(page, &format!("{number} objects pass as they are.")),
-        TrialEvent::KeptAway(reasons) => write_kept_away(page, reasons),
-        TrialEvent::NotReviewed(kinds) => write_not_reviewed(page, kinds),
+        TrialEvent::Stage(stage) => write_stage_introduction(page, stage, trial_text.demo_ruleset),
+        TrialEvent::Object(object) => write_apply_result(page, object),
+        TrialEvent::PassedUnchanged(number) => write_paragraph(page, &format!("{number} objects pass as they are.")),
+        TrialEvent::KeptAway(reasons) => write_counts_of_unsent_objects(page, reasons),
+        TrialEvent::NotReviewed(kinds) => write_counts_of_unreviewed_kinds(page, kinds),
         TrialEvent::Counted(counts) => write_counts(page, *counts),
-        TrialEvent::Ended { tried, reviews, took } => write_end(page, *tried, trial_text.options, *reviews, *took),
+        TrialEvent::Ended { tried, reviews, took } => {
+            write_next_steps_and_duration(page, *tried, trial_text.options, *reviews, *took)
+        }
     }
 }
 
-fn write_text(page: &mut Page<'_>, text: &str) -> io::Result<()> {
+fn write_paragraph(page: &mut Page<'_>, text: &str) -> io::Result<()> {
     write_wrapped(page, 0, Style::new(), text)
 }
 
@@ -55,7 +57,7 @@ fn write_heading(page: &mut Page<'_>, text: &str) -> io::Result<()> {
     writeln!(page.out, "\n{BOLD}{text}{BOLD:#}")
 }
 
-fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
+fn write_stage_introduction(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
     let production = format!("profile production, ruleset {ruleset}");
     let bounded =
         should_try_demo_use_bounded_profile(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
@@ -65,7 +67,7 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
         }
         TrialStage::Release(settings) => {
             write_heading(page, &format!("1. A release that looks reasonable ({settings})"))?;
-            write_text(
+            write_paragraph(
                 page,
                 "Two Redis with a Sentinel beside each, in the order that Helm applies them, then an operator's resource. \
                  A Warning is what kubectl and helm print; the diff is what the webhook changes before the object is stored.",
@@ -81,7 +83,7 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
                 }
                 None => write_heading(page, &format!("2. The same release where data must survive ({production})"))?,
             }
-            write_text(
+            write_paragraph(
                 page,
                 match bounded {
                     Some(_) => "This profile refuses a server that can't work or can't be bounded. kubectl prints:",
@@ -95,26 +97,26 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
         },
         TrialStage::Applied => {
             writeln!(page.out)?;
-            write_text(page, "Applied:")
+            write_paragraph(page, "Applied:")
         }
         TrialStage::AppliedAgain => {
             writeln!(page.out)?;
-            write_text(page, "Applied once more, as the next `helm upgrade` does:")
+            write_paragraph(page, "Applied once more, as the next `helm upgrade` does:")
         }
     }
 }
 
-fn write_kept_away(page: &mut Page<'_>, counts_by_reason: &BTreeMap<String, usize>) -> io::Result<()> {
+fn write_counts_of_unsent_objects(page: &mut Page<'_>, counts_by_reason: &BTreeMap<String, usize>) -> io::Result<()> {
     let number: usize = counts_by_reason.values().sum();
     let counts_by_reason: Vec<String> =
         counts_by_reason.iter().map(|(reason, count)| format!("{count} since {reason}")).collect();
-    write_text(page, &format!("{number} objects are not sent: {}.", counts_by_reason.join(", ")))
+    write_paragraph(page, &format!("{number} objects are not sent: {}.", counts_by_reason.join(", ")))
 }
 
-fn write_not_reviewed(page: &mut Page<'_>, counts_by_kind: &BTreeMap<String, usize>) -> io::Result<()> {
+fn write_counts_of_unreviewed_kinds(page: &mut Page<'_>, counts_by_kind: &BTreeMap<String, usize>) -> io::Result<()> {
     let secrets = if counts_by_kind.contains_key("Secret") { " Secrets are discarded unread." } else { "" };
     let counts_by_kind: Vec<String> = counts_by_kind.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    write_text(
+    write_paragraph(
         page,
         &format!("Not sent, since the webhook is not called for them: {}.{secrets}", counts_by_kind.join(", ")),
     )
@@ -125,11 +127,11 @@ fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
     let objects = if reviewed == 1 { "object" } else { "objects" };
     let summary =
         format!("{reviewed} {objects} reviewed: {changed} changed, {warned} with warnings, {refused} refused.");
-    write_text(page, &summary)
+    write_paragraph(page, &summary)
 }
 
 /// Writes the suggested next commands, and the time that the admission reviews took.
-fn write_end(
+fn write_next_steps_and_duration(
     page: &mut Page<'_>,
     input: TrialInput,
     check_options: &str,
@@ -150,5 +152,5 @@ fn write_end(
         writeln!(page.out, "  {BOLD}{command:<22}{BOLD:#}  {purpose}")?;
     }
     let duration = duration.as_secs_f64() * 1000.0;
-    write_text(page, &format!("{review_count} reviews over TLS took {duration:.0} ms."))
+    write_paragraph(page, &format!("{review_count} reviews over TLS took {duration:.0} ms."))
 }

@@ -7,26 +7,26 @@ use anstyle::{AnsiColor, Style};
 use crate::kubernetes::to_printable_line;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::text::object_diff::write_diff;
-use crate::report::text::wrapping::{page_width, wrap, write_wrapped};
+use crate::report::text::wrapping::{page_width, wrap_lines, write_wrapped};
 use crate::report::trial::{ApplyResult, Denial, Remark, StoredAs, TriedObject, WebhookEffect};
 
-pub(super) const BAD: Style = AnsiColor::Red.on_default();
-const GOOD: Style = AnsiColor::Green.on_default();
-const NOTE: Style = AnsiColor::Yellow.on_default();
+pub(super) const ERROR_STYLE: Style = AnsiColor::Red.on_default();
+const SUCCESS_STYLE: Style = AnsiColor::Green.on_default();
+const WARNING_STYLE: Style = AnsiColor::Yellow.on_default();
 
 /// The indentation of the notes, warnings and diff below an object's name.
 const INDENT: usize = 4;
 /// The indentation from which a line of a denial is code to copy. Such lines are not wrapped, which would break them.
-const CODE_DEPTH: usize = 6;
+const CODE_INDENT: usize = 6;
 
-pub(super) fn write_object(page: &mut Page<'_>, object: &TriedObject) -> io::Result<()> {
+pub(super) fn write_apply_result(page: &mut Page<'_>, object: &TriedObject) -> io::Result<()> {
     let (style, result) = describe_result(&object.result);
     writeln!(page.out, "  {BOLD}{}{BOLD:#} {style}{result}{style:#}", to_printable_line(&object.name))?;
     for note in &object.notes {
         write_wrapped(page, INDENT, DIM, note)?;
     }
     for warning in &object.warnings {
-        write_led(page, NOTE, "Warning:", warning)?;
+        write_labelled_message(page, WARNING_STYLE, "Warning:", warning)?;
     }
     if let Some(remark) = object.remark {
         write_wrapped(page, INDENT, DIM, &describe_remark(remark))?;
@@ -42,9 +42,9 @@ pub(super) fn write_object(page: &mut Page<'_>, object: &TriedObject) -> io::Res
 
 fn describe_result(result: &ApplyResult) -> (Style, String) {
     let (stored, effect) = match result {
-        ApplyResult::Edited => return (GOOD, "in your manifest:".to_owned()),
-        ApplyResult::KeptAway(why) => return (GOOD, format!("not sent: {why}")),
-        ApplyResult::Refused => return (BAD, "refused".to_owned()),
+        ApplyResult::Edited => return (SUCCESS_STYLE, "in your manifest:".to_owned()),
+        ApplyResult::KeptAway(why) => return (SUCCESS_STYLE, format!("not sent: {why}")),
+        ApplyResult::Refused => return (ERROR_STYLE, "refused".to_owned()),
         ApplyResult::Stored(stored, effect) => (stored, effect),
     };
     let verb = match stored {
@@ -53,9 +53,9 @@ fn describe_result(result: &ApplyResult) -> (Style, String) {
         StoredAs::Unchanged => "unchanged",
     };
     match effect {
-        WebhookEffect::None => (GOOD, verb.to_owned()),
-        WebhookEffect::Reported => (NOTE, verb.to_owned()),
-        WebhookEffect::Changed => (NOTE, format!("{verb}, changed on its way in")),
+        WebhookEffect::None => (SUCCESS_STYLE, verb.to_owned()),
+        WebhookEffect::Reported => (WARNING_STYLE, verb.to_owned()),
+        WebhookEffect::Changed => (WARNING_STYLE, format!("{verb}, changed on its way in")),
     }
 }
 
@@ -88,21 +88,21 @@ fn write_denial(page: &mut Page<'_>, denial: &Denial) -> io::Result<()> {
     let mut lines = message.lines();
     let first = lines.next().unwrap_or_default();
     let error = format!("error when creating \"{file}\": admission webhook \"{webhook}\" denied the request: {first}");
-    write_led(page, BAD, "Error from server (Forbidden):", &error)?;
+    write_labelled_message(page, ERROR_STYLE, "Error from server (Forbidden):", &error)?;
     for line in lines {
         let depth = line.len() - line.trim_start().len();
-        if depth >= CODE_DEPTH {
-            writeln!(page.out, "{:INDENT$}{BAD}{}{BAD:#}", "", to_printable_line(line))?;
+        if depth >= CODE_INDENT {
+            writeln!(page.out, "{:INDENT$}{ERROR_STYLE}{}{ERROR_STYLE:#}", "", to_printable_line(line))?;
         } else {
-            write_wrapped(page, INDENT + depth, BAD, line)?;
+            write_wrapped(page, INDENT + depth, ERROR_STYLE, line)?;
         }
     }
     Ok(())
 }
 
 /// Writes a wrapped message after a styled label, such as `Warning:`.
-fn write_led(page: &mut Page<'_>, style: Style, label: &str, message: &str) -> io::Result<()> {
-    for (index, line) in wrap(&format!("{label} {message}"), INDENT, page_width(page)).iter().enumerate() {
+fn write_labelled_message(page: &mut Page<'_>, style: Style, label: &str, message: &str) -> io::Result<()> {
+    for (index, line) in wrap_lines(&format!("{label} {message}"), INDENT, page_width(page)).iter().enumerate() {
         match line.trim_start().strip_prefix(label) {
             Some(rest) if index == 0 => writeln!(page.out, "{:INDENT$}{style}{label}{style:#}{rest}", "")?,
             _ => writeln!(page.out, "{line}")?,
@@ -128,7 +128,7 @@ mod tests {
         let words = ["word"; 15].join(" ");
         let mut out = Vec::new();
         let mut page = Page::new(&mut out, Some(60));
-        write_object(&mut page, &object(vec![words], None)).unwrap();
+        write_apply_result(&mut page, &object(vec![words], None)).unwrap();
         let text = anstream::adapter::strip_str(std::str::from_utf8(&out).unwrap()).to_string();
         let (first, second) = (["word"; 9].join(" "), ["word"; 6].join(" "));
         assert_eq!(text, format!("  statefulset.apps/cart created\n    Warning: {first}\n      {second}\n"));
@@ -141,7 +141,7 @@ mod tests {
         let mut object = object(vec![bell.to_owned()], ObjectChange::between(&before, &after));
         object.name = bell.to_owned();
         let mut out = Vec::new();
-        write_object(&mut Page::new(&mut out, Some(80)), &object).unwrap();
+        write_apply_result(&mut Page::new(&mut out, Some(80)), &object).unwrap();
         let text = String::from_utf8(out).unwrap();
         assert!(!text.contains('\u{7}') && !text.contains("\u{1b}]"), "{text:?}");
     }

@@ -128,7 +128,7 @@ impl Program {
         }
         let fields = match self.separator {
             Separator::Blanks => Fields::at_blanks(line),
-            Separator::Char(_) if line.is_empty() => Fields { fields: Vec::new(), is_whole: true },
+            Separator::Char(_) if line.is_empty() => Fields { fields: Vec::new(), is_complete: true },
             Separator::Char(separator) => Fields::at_each(line, separator),
         };
         for (index, parts) in self.items.iter().enumerate() {
@@ -138,8 +138,8 @@ impl Program {
                     Item::Literal(literal) => Some(literal.as_str().into()),
                     Item::Field(0) => Some(line.clone()),
                     Item::Field(number) => fields.field(*number),
-                    Item::LastField if fields.is_whole && fields.fields.is_empty() => Some(line.clone()),
-                    Item::LastField => fields.fields.last().filter(|_| fields.is_whole).cloned(),
+                    Item::LastField if fields.is_complete && fields.fields.is_empty() => Some(line.clone()),
+                    Item::LastField => fields.fields.last().filter(|_| fields.is_complete).cloned(),
                 };
                 output.push(&text.unwrap_or_else(|| unseen(line.shape().max(Shape::Line), needs)));
             }

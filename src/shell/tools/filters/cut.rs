@@ -103,7 +103,7 @@ fn push_fields(output: &mut Text, line: &Line, selection: FieldSelection<'_>, ne
     let fields = Fields::at_each(&line.text, delimiter);
     let is_undelimited = fields.fields.len() < 2;
     let highest = ranges.iter().map(|(_, last)| *last).max().unwrap_or_default();
-    if !fields.is_whole && (is_undelimited || highest > fields.fields.len()) {
+    if !fields.is_complete && (is_undelimited || highest > fields.fields.len()) {
         // With `-s`, the unknown text also decides if the line has a delimiter and is printed at all.
         output.push(&unseen(
             if is_only_delimited && is_undelimited { Shape::Any } else { line.text.shape().max(Shape::Line) },
@@ -122,7 +122,7 @@ fn push_fields(output: &mut Text, line: &Line, selection: FieldSelection<'_>, ne
         }
         return;
     }
-    if ranges.len() > 1 && fields.is_whole && ranges.iter().any(|(first, _)| *first > fields.fields.len()) {
+    if ranges.len() > 1 && fields.is_complete && ranges.iter().any(|(first, _)| *first > fields.fields.len()) {
         // busybox prints a delimiter before a selected field that the line lacks.
         output.push(&unseen(line.text.shape().max(Shape::Line), needs));
         output.push_str("\n");

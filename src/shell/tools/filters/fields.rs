@@ -8,7 +8,7 @@ use crate::shell::tools::split::split;
 pub(super) struct Fields {
     pub(super) fields: Vec<Text>,
     /// True if `fields` has all fields of the line.
-    pub(super) is_whole: bool,
+    pub(super) is_complete: bool,
 }
 
 impl Fields {
@@ -19,7 +19,7 @@ impl Fields {
         for piece in line.pieces() {
             let known = match piece {
                 Piece::Unknown(unknown) if unknown.shape.may_hold(delimiter) => {
-                    return Self { fields, is_whole: false };
+                    return Self { fields, is_complete: false };
                 }
                 Piece::Unknown(_) => {
                     current.push_piece(piece);
@@ -34,19 +34,19 @@ impl Fields {
             }
         }
         fields.push(current);
-        Self { fields, is_whole: true }
+        Self { fields, is_complete: true }
     }
 
     /// Splits `line` at runs of blanks, and ignores leading and trailing blanks.
     pub(super) fn at_blanks(line: &Text) -> Self {
         if let Some(fields) = split(&[Fragment::expanded(line.clone())], " \t\n") {
-            return Self { fields: fields.into_iter().map(|field| field.text).collect(), is_whole: true };
+            return Self { fields: fields.into_iter().map(|field| field.text).collect(), is_complete: true };
         }
         let start = line.known_start();
         let certain = start.rfind([' ', '\t']).and_then(|end| start.get(..end)).unwrap_or_default();
         Self {
             fields: certain.split([' ', '\t']).filter(|field| !field.is_empty()).map(Text::from).collect(),
-            is_whole: false,
+            is_complete: false,
         }
     }
 
@@ -55,7 +55,7 @@ impl Fields {
     pub(super) fn field(&self, number: usize) -> Option<Text> {
         match self.fields.get(number.checked_sub(1)?) {
             Some(field) => Some(field.clone()),
-            None => self.is_whole.then(Text::default),
+            None => self.is_complete.then(Text::default),
         }
     }
 }
