@@ -23,7 +23,7 @@ pub(crate) enum IdentityError {
 
 /// Pairs a TLS client certificate with its private key. A certificate that rustls can't parse, such as X.509 v1, is
 /// still accepted, and is sent to the server unchanged.
-pub(crate) fn identity(certificate_pem: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, IdentityError> {
+pub(crate) fn load_client_identity(certificate_pem: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, IdentityError> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate_pem).flatten().collect();
     if chain.is_empty() {
         return Err(IdentityError::Certificate);
@@ -38,7 +38,7 @@ pub(crate) fn identity(certificate_pem: &[u8], key: &[u8]) -> Result<Arc<Certifi
 }
 
 /// Returns advice for a server certificate that other TLS clients accept and rustls refuses; `None` for other errors.
-pub(crate) fn explain(error: &Error) -> Option<&'static str> {
+pub(crate) fn explain_certificate_error(error: &Error) -> Option<&'static str> {
     let Error::InvalidCertificate(CertificateError::Other(cause)) = error else { return None };
     // rustls does not export webpki's error type.
     match cause.to_string().as_str() {
@@ -55,14 +55,14 @@ pub(crate) fn explain(error: &Error) -> Option<&'static str> {
 }
 
 /// Finds the TLS error among the causes of an error.
-pub(crate) fn tls_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
+pub(crate) fn find_tls_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
     if let Some(tls_error) = error.downcast_ref() {
         return Some(tls_error);
     }
     // `io::Error::source` skips the wrapped error, so `get_ref` is needed to reach it.
     match error.downcast_ref::<io::Error>() {
-        Some(wrapper) => tls_cause(wrapper.get_ref()?),
-        None => tls_cause(error.source()?),
+        Some(wrapper) => find_tls_error(wrapper.get_ref()?),
+        None => find_tls_error(error.source()?),
     }
 }
 
@@ -71,29 +71,29 @@ pub(crate) fn tls_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a E
 /// `openssl req -x509` marks a self-signed certificate as a CA. Go and OpenSSL accept such a certificate from a server,
 /// but webpki does not.
 #[derive(Debug, Clone)]
-pub(crate) struct Verifier {
-    issued: Arc<WebPkiServerVerifier>,
+pub(crate) struct CaCertificateVerifier {
+    chain_verifier: Arc<WebPkiServerVerifier>,
     authorities: Vec<CertificateDer<'static>>,
     checks_name: bool,
 }
 
-impl Verifier {
+impl CaCertificateVerifier {
     pub(crate) fn new(authorities: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(authorities.iter().cloned());
         let provider = Arc::new(aws_lc_rs::default_provider());
         let issued = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
         let issued = issued.map_err(|_| Error::General("no certificate of an authority can be read".to_owned()))?;
-        Ok(Self { issued, authorities, checks_name: true })
+        Ok(Self { chain_verifier: issued, authorities, checks_name: true })
     }
 
     /// Returns a copy of this verifier that does not check the certificate's host name.
-    pub(crate) fn for_any_name(&self) -> Self {
+    pub(crate) fn without_host_name_check(&self) -> Self {
         Self { checks_name: false, ..self.clone() }
     }
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for CaCertificateVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -104,10 +104,10 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         let checked = if self.authorities.iter().any(|authority| authority.as_ref() == end_entity.as_ref()) {
             let parsed = ParsedCertificate::try_from(end_entity)?;
-            verify_dates(end_entity, now)?;
+            verify_validity_period(end_entity, now)?;
             verify_server_name(&parsed, name).map(|()| ServerCertVerified::assertion())
         } else {
-            self.issued.verify_server_cert(end_entity, intermediates, name, ocsp, now)
+            self.chain_verifier.verify_server_cert(end_entity, intermediates, name, ocsp, now)
         };
         // The chain is checked before the host name, so ignoring a name error can't hide a bad chain.
         match checked {
@@ -124,7 +124,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.issued.verify_tls12_signature(message, certificate, signature)
+        self.chain_verifier.verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
@@ -133,15 +133,15 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.issued.verify_tls13_signature(message, certificate, signature)
+        self.chain_verifier.verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.issued.supported_verify_schemes()
+        self.chain_verifier.supported_verify_schemes()
     }
 }
 
-fn verify_dates(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
+fn verify_validity_period(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).map_err(|_| CertificateError::BadEncoding)?;
     let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
     if now < parsed.validity().not_before.timestamp() {
@@ -168,7 +168,9 @@ mod tests {
 
     fn verify(trusted: &CertificateDer<'static>, shown: &CertificateDer<'_>, name: &str) -> Result<(), Error> {
         let name = ServerName::try_from(name).map_err(|error| Error::General(error.to_string()))?;
-        Verifier::new(vec![trusted.clone()])?.verify_server_cert(shown, &[], &name, &[], UnixTime::now()).map(drop)
+        CaCertificateVerifier::new(vec![trusted.clone()])?
+            .verify_server_cert(shown, &[], &name, &[], UnixTime::now())
+            .map(drop)
     }
 
     #[test]
@@ -183,6 +185,6 @@ mod tests {
     fn rejects_an_untrusted_ca_certificate_with_advice() {
         let error = verify(&generate_ca_certificate(2999), &generate_ca_certificate(2999), "api.example").unwrap_err();
         let wrapped = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error));
-        assert!(tls_cause(&wrapped).and_then(explain).unwrap().contains("CA:FALSE"));
+        assert!(find_tls_error(&wrapped).and_then(explain_certificate_error).unwrap().contains("CA:FALSE"));
     }
 }

@@ -10,30 +10,30 @@ use jiff::Timestamp;
 use serde_json::{Map, Value};
 
 use super::decide::AdoptionStep;
-use super::eviction::list_dormant;
-use super::plan::{Entry, Plan, measure};
-use super::rollout::Outlook;
-use super::server::Server;
-use super::write::{Room, WriteError, Writer};
+use super::eviction::list_eviction_policies_activated_by_adoption;
+use super::plan::{AdoptionPlan, WorkloadPlan, query_servers_and_update_decisions};
+use super::rollout::MaxmemoryAfterRollout;
+use super::server::QueriedServer;
+use super::write::{ConfigWriteError, MaxmemoryWriter, RequiredHeadroom};
 use crate::cluster::{Annotator, ClusterReader, ReadError};
-use crate::live::{AT_ONCE, Survey};
+use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 
 /// The time at which adopted servers get their maxmemory: at the next rollout, or now through `CONFIG SET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Timing {
+pub(crate) enum ApplyTiming {
     AtRollout,
     Now,
 }
 
-impl Plan {
+impl AdoptionPlan {
     /// Summarises the changes that [`AdoptionPlan::apply`] would make; `None` if there are none.
-    pub(crate) fn describe_apply(&self, timing: Timing) -> Option<String> {
-        let to_annotate: Vec<&Entry> = self.entries.iter().filter(|entry| entry.is_due()).collect();
+    pub(crate) fn summarise_pending_changes(&self, timing: ApplyTiming) -> Option<String> {
+        let to_annotate: Vec<&WorkloadPlan> = self.entries.iter().filter(|entry| entry.should_annotate()).collect();
         let workloads = format_count_with_noun(to_annotate.len(), "workload");
-        match to_annotate.iter().map(|entry| entry.list_to_set(timing).len()).sum() {
+        match to_annotate.iter().map(|entry| entry.list_server_indices_with_new_maxmemory(timing).len()).sum() {
             _ if to_annotate.is_empty() => None,
             0 => Some(format!("Annotate {workloads}")),
             servers => Some(format!(
@@ -44,9 +44,11 @@ impl Plan {
     }
 
     /// Returns one line of text for each workload that gets no maxmemory without `--allow-eviction`.
-    pub(crate) fn list_unallowed(&self) -> Vec<String> {
-        let waiting = self.in_order().into_iter().filter(|entry| entry.decision.needs_consent);
-        waiting.map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.name())).collect()
+    pub(crate) fn list_workloads_needing_eviction_consent(&self) -> Vec<String> {
+        let waiting = self.list_workloads_sorted_by_step().into_iter().filter(|entry| entry.decision.needs_consent);
+        waiting
+            .map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.workload_ref()))
+            .collect()
     }
 
     /// Measures the servers again, and makes the planned changes that are still valid. `print_progress` is called with
@@ -56,28 +58,34 @@ impl Plan {
     /// Fails if the Pods can't be listed. In that case nothing is changed.
     pub(crate) async fn apply(
         &mut self,
-        survey: &Survey,
+        survey: &ServerSurvey,
         reader: &ClusterReader,
-        timing: Timing,
+        timing: ApplyTiming,
         print_progress: &dyn Fn(&str),
     ) -> Result<(), ReadError> {
-        let mut to_annotate: Vec<&mut Entry> = self.entries.iter_mut().filter(|entry| entry.is_due()).collect();
-        let confirmed: Vec<_> =
-            to_annotate.iter().map(|entry| (entry.decision.step.fits(), entry.decision.targets.clone())).collect();
-        measure(survey, &mut to_annotate).await?;
+        let mut to_annotate: Vec<&mut WorkloadPlan> =
+            self.entries.iter_mut().filter(|entry| entry.should_annotate()).collect();
+        let confirmed: Vec<_> = to_annotate
+            .iter()
+            .map(|entry| (entry.decision.step.is_adoptable_or_adopted(), entry.decision.maxmemory_by_container.clone()))
+            .collect();
+        query_servers_and_update_decisions(survey, &mut to_annotate).await?;
         for (entry, (fitted, targets)) in to_annotate.iter_mut().zip(confirmed) {
-            if fitted != entry.decision.step.fits() || targets != entry.decision.targets {
+            if fitted != entry.decision.step.is_adoptable_or_adopted()
+                || targets != entry.decision.maxmemory_by_container
+            {
                 entry.failures.push("it has changed since the plan was made".to_owned());
             }
         }
-        to_annotate.retain(|entry| entry.failures.is_empty() && entry.is_due());
+        to_annotate.retain(|entry| entry.failures.is_empty() && entry.should_annotate());
         // Helm charts put a master and its replicas into separate workloads. The replicas are changed first.
-        let (masters, replicas): (Vec<_>, Vec<_>) = to_annotate.into_iter().partition(|entry| entry.has_master());
+        let (masters, replicas): (Vec<_>, Vec<_>) =
+            to_annotate.into_iter().partition(|entry| entry.has_master_server());
         let annotator = &Annotator(reader.clone());
         for wave in [replicas, masters] {
-            let work = stream::iter(wave).for_each_concurrent(AT_ONCE, |entry| async move {
-                entry.apply(survey, annotator, timing).await;
-                entry.report_progress(print_progress);
+            let work = stream::iter(wave).for_each_concurrent(MAX_CONCURRENT_QUERIES, |entry| async move {
+                entry.annotate_and_set_maxmemory(survey, annotator, timing).await;
+                entry.print_done_or_failed(print_progress);
             });
             work.await;
         }
@@ -85,30 +93,32 @@ impl Plan {
     }
 }
 
-impl Entry {
+impl WorkloadPlan {
     /// Returns true if `--apply` should annotate this workload. An adopted workload that has outgrown its memory limit
     /// gets only the new measurement, which makes the webhook withhold the maxmemory.
-    pub(super) fn is_due(&self) -> bool {
+    pub(super) fn should_annotate(&self) -> bool {
         let is_outgrown = matches!(self.decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit)
             && self.subject.is_adopted
             && self.subject.resource.is_none()
-            && self.subject.rollout.outlook != Outlook::Configured
+            && self.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured
             && self.servers.iter().all(|server| server.sample.is_ok());
-        self.decision.step.fits() || is_outgrown || !self.decision.restored.is_empty()
+        self.decision.step.is_adoptable_or_adopted() || is_outgrown || !self.decision.restored_run_ids.is_empty()
     }
 
     /// Lists the servers that need a `CONFIG SET`, as pairs of index and new maxmemory in bytes. Replicas come first.
-    pub(super) fn list_to_set(&self, timing: Timing) -> Vec<(usize, u64)> {
+    pub(super) fn list_server_indices_with_new_maxmemory(&self, timing: ApplyTiming) -> Vec<(usize, u64)> {
         let mut servers = Vec::new();
-        for (index, server) in self.servers.iter().enumerate().filter(|(_, server)| server.takes_config) {
-            servers.extend(self.find_change(server, timing).map(|bytes| (!is_replica(server), index, bytes)));
+        for (index, server) in self.servers.iter().enumerate().filter(|(_, server)| server.accepts_config_command) {
+            servers.extend(
+                self.find_maxmemory_to_set_now(server, timing).map(|bytes| (!is_replica(server), index, bytes)),
+            );
         }
         servers.sort_unstable();
         servers.into_iter().map(|(_, index, bytes)| (index, bytes)).collect()
     }
 
     /// Builds the measurement that is stored in the workload's annotation before any server is changed.
-    pub(super) fn to_record(&self, timing: Timing, now: Timestamp) -> Measurement {
+    pub(super) fn build_measurement_annotation(&self, timing: ApplyTiming, now: Timestamp) -> Measurement {
         let subject = &self.subject;
         let mut measurement = Measurement::new(now);
         measurement.annotated = !subject.is_adopted || subject.measurement.as_ref().is_some_and(|old| old.annotated);
@@ -119,13 +129,13 @@ impl Entry {
             let data = if sample.maxmemory == 0 { sample.data } else { sample.data.min(sample.maxmemory) };
             let largest = measurement.data.entry(server.container.clone()).or_default();
             *largest = data.max(*largest);
-            measurement.set.extend(subject.find_set(server).cloned());
+            measurement.set.extend(subject.find_record_of_current_maxmemory(server).cloned());
         }
-        for (index, bytes) in self.list_to_set(timing) {
-            measurement.set.extend(self.servers.get(index).and_then(|server| describe_set(server, bytes)));
+        for (index, bytes) in self.list_server_indices_with_new_maxmemory(timing) {
+            measurement.set.extend(self.servers.get(index).and_then(|server| build_maxmemory_record(server, bytes)));
         }
-        if subject.allows_eviction && self.shows_effects() {
-            measurement.evicts = list_dormant(subject, &self.servers);
+        if subject.allows_eviction && self.should_print_adoption_effects() {
+            measurement.evicts = list_eviction_policies_activated_by_adoption(subject, &self.servers);
         }
         if let Some(old) = &subject.measurement {
             measurement.evicts.extend(old.evicts.iter().cloned());
@@ -138,39 +148,43 @@ impl Entry {
         measurement
     }
 
-    pub(super) fn report_progress(&self, print_progress: &dyn Fn(&str)) {
+    pub(super) fn print_done_or_failed(&self, print_progress: &dyn Fn(&str)) {
         let outcome = if self.failures.is_empty() { "done" } else { "failed" };
-        print_progress(&format!("{}: {outcome}", self.subject.name()));
+        print_progress(&format!("{}: {outcome}", self.subject.workload_ref()));
     }
 
-    async fn apply(&mut self, survey: &Survey, annotator: &Annotator, timing: Timing) {
-        let (to_set, mut measurement) = (self.list_to_set(timing), self.to_record(timing, Timestamp::now()));
+    async fn annotate_and_set_maxmemory(&mut self, survey: &ServerSurvey, annotator: &Annotator, timing: ApplyTiming) {
+        let (to_set, mut measurement) = (
+            self.list_server_indices_with_new_maxmemory(timing),
+            self.build_measurement_annotation(timing, Timestamp::now()),
+        );
         let change = if self.subject.is_adopted { "recorded its data" } else { "marked as adopted" };
-        if !self.record(annotator, &measurement).await {
+        if !self.try_write_annotations(annotator, &measurement).await {
             return;
         }
         self.changes.push(change.to_owned());
-        let refusing =
-            self.servers.iter().filter(|server| !server.takes_config && self.find_change(server, timing).is_some());
+        let refusing = self.servers.iter().filter(|server| {
+            !server.accepts_config_command && self.find_maxmemory_to_set_now(server, timing).is_some()
+        });
         self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
-        let unchanged = self.bound_servers(survey, &to_set).await;
+        let unchanged = self.set_maxmemory_and_list_unchanged(survey, &to_set).await;
         // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the
         // record.
         if !unchanged.is_empty() {
             measurement.set.retain(|set| !unchanged.contains(set));
-            self.record(annotator, &measurement).await;
+            self.try_write_annotations(annotator, &measurement).await;
         }
-        if timing == Timing::Now && self.failures.is_empty() {
-            self.report_lost_bounds();
+        if timing == ApplyTiming::Now && self.failures.is_empty() {
+            self.add_failures_for_unrestored_maxmemory();
         }
-        self.decide();
+        self.update_decision();
     }
 
     /// Records a failure for each server that has lost its maxmemory and can't get it back under this plan.
-    fn report_lost_bounds(&mut self) {
+    fn add_failures_for_unrestored_maxmemory(&mut self) {
         for server in &self.servers {
-            if let Some(bytes) = self.subject.lost_bound(server)
-                && !self.may_bound(server)
+            if let Some(bytes) = self.subject.find_maxmemory_lost_in_restart(server)
+                && !self.may_set_maxmemory_on(server)
             {
                 self.failures.push(format!(
                     "{} did not get its maxmemory {} back",
@@ -182,7 +196,7 @@ impl Entry {
     }
 
     /// Writes the `ADOPT` and `MEASURED` annotations to the workload. Returns true if the API server stored them.
-    async fn record(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
+    async fn try_write_annotations(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
         annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
@@ -201,54 +215,68 @@ impl Entry {
     }
 
     /// Sets maxmemory on the listed servers in order, and returns the planned values that were certainly not set.
-    async fn bound_servers(&mut self, survey: &Survey, bytes_by_server_index: &[(usize, u64)]) -> Vec<SetMaxmemory> {
+    async fn set_maxmemory_and_list_unchanged(
+        &mut self,
+        survey: &ServerSurvey,
+        bytes_by_server_index: &[(usize, u64)],
+    ) -> Vec<SetMaxmemory> {
         let (mut unchanged, mut is_stopped) = (Vec::new(), false);
-        let headroom = if self.decision.step.fits() { Room::ToGrow } else { Room::ForData };
+        let headroom = if self.decision.step.is_adoptable_or_adopted() {
+            RequiredHeadroom::ForGrowth
+        } else {
+            RequiredHeadroom::OnlyCurrentData
+        };
         for &(index, bytes) in bytes_by_server_index {
             let Some(server) = self.servers.get_mut(index) else { continue };
-            let planned = describe_set(server, bytes);
+            let planned = build_maxmemory_record(server, bytes);
             if is_stopped {
                 unchanged.extend(planned);
                 continue;
             }
-            match bound(survey, server, bytes, headroom).await {
+            match set_server_maxmemory(survey, server, bytes, headroom).await {
                 Ok(()) => {
                     self.changes.push(format!("set maxmemory {} on {}", size::format_redis_size(bytes), server.pod))
                 }
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
-                    if !error.may_have_written() {
+                    if !error.may_have_changed_maxmemory() {
                         unchanged.extend(planned);
                     }
                     // Any error other than a refused `CONFIG` suggests that the other servers' measurements are stale
                     // too.
-                    is_stopped = !error.is_refusal_of_config();
+                    is_stopped = !error.is_config_command_refused();
                 }
             }
         }
         unchanged
     }
 
-    fn find_change(&self, server: &Server, timing: Timing) -> Option<u64> {
+    fn find_maxmemory_to_set_now(&self, server: &QueriedServer, timing: ApplyTiming) -> Option<u64> {
         let current = server.sample.as_ref().ok()?.maxmemory;
-        self.planned(server).filter(|bytes| timing == Timing::Now && self.may_bound(server) && *bytes != current)
+        self.planned_maxmemory(server)
+            .filter(|bytes| timing == ApplyTiming::Now && self.may_set_maxmemory_on(server) && *bytes != current)
     }
 
-    fn has_master(&self) -> bool {
+    fn has_master_server(&self) -> bool {
         !self.servers.iter().all(is_replica)
     }
 }
 
-async fn bound(survey: &Survey, server: &mut Server, maxmemory: u64, headroom: Room) -> Result<(), WriteError> {
-    let mut writer = Writer::open(survey, server).await?;
+async fn set_server_maxmemory(
+    survey: &ServerSurvey,
+    server: &mut QueriedServer,
+    maxmemory: u64,
+    headroom: RequiredHeadroom,
+) -> Result<(), ConfigWriteError> {
+    let mut writer = MaxmemoryWriter::connect_if_server_unchanged(survey, server).await?;
     server.sample = Ok(writer.sample.clone());
-    writer.bound(maxmemory, headroom).await?;
+    writer.set_maxmemory_if_data_fits(maxmemory, headroom).await?;
     server.sample = Ok(writer.sample);
     Ok(())
 }
 
-fn describe_set(server: &Server, maxmemory: u64) -> Option<SetMaxmemory> {
-    let run = server.sample.as_ref().ok()?.run.clone();
+fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> Option<SetMaxmemory> {
+    let run = server.sample.as_ref().ok()?.run_id.clone();
     Some(SetMaxmemory {
         pod: server.pod.clone(),
         container: server.container.clone(),
@@ -258,6 +286,6 @@ fn describe_set(server: &Server, maxmemory: u64) -> Option<SetMaxmemory> {
     })
 }
 
-fn is_replica(server: &Server) -> bool {
+fn is_replica(server: &QueriedServer) -> bool {
     server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
 }

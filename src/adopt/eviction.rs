@@ -3,18 +3,21 @@
 
 use std::collections::BTreeSet;
 
-use super::server::Server;
-use super::subject::Subject;
+use super::server::QueriedServer;
+use super::subject::AdoptionCandidate;
 
 /// Lists the eviction policies that would begin to delete keys after the adoption, at once or at the next rollout.
-pub(super) fn list_dormant(subject: &Subject, servers: &[Server]) -> BTreeSet<String> {
+pub(super) fn list_eviction_policies_activated_by_adoption(
+    subject: &AdoptionCandidate,
+    servers: &[QueriedServer],
+) -> BTreeSet<String> {
     let mut policies = BTreeSet::new();
     for server in servers {
         let Ok(sample) = &server.sample else { continue };
-        let at_rollout = subject.rollout.policies.get(&server.container);
+        let at_rollout = subject.rollout.eviction_policies.get(&server.container);
         for policy in [&sample.policy].into_iter().chain(at_rollout) {
             let is_active = sample.maxmemory > 0 && *policy == sample.policy;
-            if evicts(policy) && !is_active {
+            if is_evicting_policy(policy) && !is_active {
                 policies.insert(policy.clone());
             }
         }
@@ -23,17 +26,20 @@ pub(super) fn list_dormant(subject: &Subject, servers: &[Server]) -> BTreeSet<St
 }
 
 /// Finds an eviction policy that the adoption would activate, and that no `--allow-eviction` has allowed so far.
-pub(super) fn find_unallowed(subject: &Subject, servers: &[Server]) -> Option<String> {
+pub(super) fn find_eviction_policy_lacking_consent(
+    subject: &AdoptionCandidate,
+    servers: &[QueriedServer],
+) -> Option<String> {
     if subject.allows_eviction {
         return None;
     }
-    let mut dormant = list_dormant(subject, servers).into_iter();
+    let mut dormant = list_eviction_policies_activated_by_adoption(subject, servers).into_iter();
     dormant.find(|policy| subject.measurement.as_ref().is_none_or(|measurement| !measurement.evicts.contains(policy)))
 }
 
 /// Describes the behaviour of a server that has reached its maxmemory under this eviction policy.
-pub(super) fn describe_when_full(maxmemory_policy: &str) -> &'static str {
-    if !evicts(maxmemory_policy) {
+pub(super) fn describe_behaviour_at_maxmemory(maxmemory_policy: &str) -> &'static str {
+    if !is_evicting_policy(maxmemory_policy) {
         "refuses writes, which can stop a queue's workers too"
     } else if maxmemory_policy.starts_with("volatile-") {
         "deletes keys that have an expiry, such as locks and sessions, and then refuses writes"
@@ -42,6 +48,6 @@ pub(super) fn describe_when_full(maxmemory_policy: &str) -> &'static str {
     }
 }
 
-fn evicts(maxmemory_policy: &str) -> bool {
+fn is_evicting_policy(maxmemory_policy: &str) -> bool {
     !maxmemory_policy.is_empty() && maxmemory_policy != "noeviction"
 }

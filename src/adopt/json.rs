@@ -2,41 +2,41 @@
 
 use serde_json::{Value, json};
 
-use super::eviction::list_dormant;
-use super::plan::{Entry, Plan};
-use super::rollout::Outlook;
-use super::server::Server;
+use super::eviction::list_eviction_policies_activated_by_adoption;
+use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::rollout::MaxmemoryAfterRollout;
+use super::server::QueriedServer;
 use crate::report::ToJson;
 
-impl ToJson for Plan {
+impl ToJson for AdoptionPlan {
     fn to_json(&self) -> Value {
-        let workloads: Vec<Value> = self.in_order().into_iter().map(describe_workload).collect();
+        let workloads: Vec<Value> = self.list_workloads_sorted_by_step().into_iter().map(workload_to_json).collect();
         json!({"version": 1, "time": self.time, "workloads": workloads})
     }
 }
 
-fn describe_workload(entry: &Entry) -> Value {
-    let Entry { subject, decision, .. } = entry;
+fn workload_to_json(entry: &WorkloadPlan) -> Value {
+    let WorkloadPlan { subject, decision, .. } = entry;
     let (next_rollout, reason) = match &subject.rollout.outlook {
-        Outlook::Configured => ("configured", None),
-        Outlook::Kept => ("kept", None),
-        Outlook::Lost(reason) => ("lost", Some(*reason)),
-        Outlook::Unknown(reason) => ("unknown", Some(reason.as_str())),
+        MaxmemoryAfterRollout::AlreadyConfigured => ("configured", None),
+        MaxmemoryAfterRollout::AddedByWebhook => ("kept", None),
+        MaxmemoryAfterRollout::Lost(reason) => ("lost", Some(*reason)),
+        MaxmemoryAfterRollout::Unknown(reason) => ("unknown", Some(reason.as_str())),
     };
-    let servers: Vec<Value> = entry.servers.iter().map(|server| describe_server(entry, server)).collect();
+    let servers: Vec<Value> = entry.servers.iter().map(|server| server_to_json(entry, server)).collect();
     json!({
-        "workload": subject.name(),
-        "step": decision.step.name(),
+        "workload": subject.workload_ref(),
+        "step": decision.step.json_name(),
         "message": decision.message,
-        "needed_limit_bytes": decision.limit,
+        "needed_limit_bytes": decision.needed_limit,
         "adopted": subject.is_adopted,
         "next_rollout": next_rollout,
         "next_rollout_reason": reason,
         "next_rollout_changes": subject.rollout.changes,
-        "next_rollout_added_request_bytes": entry.added_request(),
-        "dormant_eviction_policies": list_dormant(subject, &entry.servers),
+        "next_rollout_added_request_bytes": entry.total_added_memory_request(),
+        "dormant_eviction_policies": list_eviction_policies_activated_by_adoption(subject, &entry.servers),
         "needs_consent": decision.needs_consent,
-        "for_repository": entry.lines_for_repository(),
+        "for_repository": entry.list_manifest_edits_for_user(),
         "servers": servers,
         "changes": entry.changes,
         "skipped": entry.skipped,
@@ -44,7 +44,7 @@ fn describe_workload(entry: &Entry) -> Value {
     })
 }
 
-fn describe_server(entry: &Entry, server: &Server) -> Value {
+fn server_to_json(entry: &WorkloadPlan, server: &QueriedServer) -> Value {
     let sample = server.sample.as_ref().ok();
     json!({
         "pod": server.pod,
@@ -52,10 +52,10 @@ fn describe_server(entry: &Entry, server: &Server) -> Value {
         "role": sample.map(|sample| if sample.is_replica { "replica" } else { "master" }),
         "data_bytes": sample.map(|sample| sample.data),
         "peak_bytes": sample.map(|sample| sample.peak),
-        "limit_bytes": entry.subject.limit_of(server),
+        "limit_bytes": entry.subject.effective_memory_limit(server),
         "maxmemory_bytes": sample.map(|sample| sample.maxmemory),
         "maxmemory_policy": sample.map(|sample| &sample.policy),
-        "planned_maxmemory_bytes": entry.planned(server),
+        "planned_maxmemory_bytes": entry.planned_maxmemory(server),
         "requires": server.sample.as_ref().err(),
     })
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::server::Sample;
+use super::server::ServerInfo;
 use crate::manifests::ManifestWorkload;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, has_no_maxmemory};
@@ -11,39 +11,39 @@ use crate::workload::Container;
 
 /// The maxmemory and the memory limit of a master, in bytes.
 #[derive(Debug, Clone)]
-pub(super) struct Master {
+pub(super) struct MasterMemory {
     /// The name of the master's Pod, or of its workload if the master was not queried.
     pub(super) name: String,
     /// The maxmemory that the master has or would get; `None` if there is none, or if it is unknown.
     pub(super) maxmemory: Option<u64>,
     pub(super) limit: Option<u64>,
     /// True if the master already runs with a maxmemory, or the adoption plan sets it.
-    pub(super) is_bounded: bool,
+    pub(super) has_or_gets_maxmemory: bool,
 }
 
 /// The masters of one workload's replicas.
 #[derive(Debug, Default)]
-pub(super) struct Masters {
+pub(super) struct KnownMasters {
     /// The masters that answered `INFO`, by replication ID.
-    pub(super) running: BTreeMap<String, Master>,
+    pub(super) running: BTreeMap<String, MasterMemory>,
     /// The master that the replicas' configuration names. It is used if the running master was not queried.
-    declared: Option<Master>,
+    declared: Option<MasterMemory>,
 }
 
-impl Masters {
+impl KnownMasters {
     pub(super) fn from_manifest(manifest: &ManifestWorkload, derivation: Derivation) -> Self {
-        Self { running: BTreeMap::new(), declared: read_declared(manifest, derivation) }
+        Self { running: BTreeMap::new(), declared: read_configured_master(manifest, derivation) }
     }
 
-    pub(super) fn of(&self, replica: &Sample) -> Option<&Master> {
+    pub(super) fn find_master_of(&self, replica: &ServerInfo) -> Option<&MasterMemory> {
         self.running.get(&replica.replication_id).or(self.declared.as_ref())
     }
 }
 
-impl Master {
+impl MasterMemory {
     /// Returns the memory limit to advise for a replica of this master; `None` if the replica's limit is enough for a
     /// full master, or is at least the master's limit.
-    pub(super) fn advise_replica(&self, replica_limit: u64) -> Option<u64> {
+    pub(super) fn advise_higher_replica_limit(&self, replica_limit: u64) -> Option<u64> {
         let needed = memory_needed_without_fork(self.maxmemory?);
         if replica_limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
             return None;
@@ -53,12 +53,12 @@ impl Master {
 }
 
 /// Returns true if the server has `replica-ignore-maxmemory no`, and so enforces its maxmemory even as a replica.
-pub(super) fn evicts_by_itself(container: &Container) -> bool {
+pub(super) fn enforces_maxmemory_as_replica(container: &Container) -> bool {
     let Some(config) = &container.config else { return false };
     config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")
 }
 
-fn read_declared(manifest: &ManifestWorkload, derivation: Derivation) -> Option<Master> {
+fn read_configured_master(manifest: &ManifestWorkload, derivation: Derivation) -> Option<MasterMemory> {
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, derivation);
     let scene = Scene::new(&context, &manifest.workload, manifest.object(), manifest.inventory());
     let config = manifest.workload.servers().next()?.config.as_ref()?;
@@ -69,8 +69,8 @@ fn read_declared(manifest: &ManifestWorkload, derivation: Derivation) -> Option<
     let name = workload.object.name.clone();
     if has_no_maxmemory(server) {
         let maxmemory = limit.and_then(|limit| derivation.maxmemory_for(&workload, server, limit));
-        return Some(Master { name, maxmemory, limit, is_bounded: false });
+        return Some(MasterMemory { name, maxmemory, limit, has_or_gets_maxmemory: false });
     }
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
-    Some(Master { name, maxmemory: Some(maxmemory), limit, is_bounded: true })
+    Some(MasterMemory { name, maxmemory: Some(maxmemory), limit, has_or_gets_maxmemory: true })
 }

@@ -20,5 +20,5 @@ mod text;
 mod undo;
 mod write;
 
-pub(crate) use self::apply::Timing;
-pub(crate) use self::plan::{Plan, PlanOptions};
+pub(crate) use self::apply::ApplyTiming;
+pub(crate) use self::plan::{AdoptionPlan, PlanOptions};

@@ -4,24 +4,25 @@
 use std::collections::BTreeSet;
 
 use super::decide::AdoptionStep;
-use super::eviction::describe_when_full;
-use super::plan::Entry;
-use super::rollout::Outlook;
+use super::eviction::describe_behaviour_at_maxmemory;
+use super::plan::WorkloadPlan;
+use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::quote_for_shell;
 
 /// Lists the notes for one workload. `adopt_command` is the command line that produces the same plan again.
-pub(super) fn list_notes(entry: &Entry, adopt_command: &str) -> Vec<String> {
+pub(super) fn list_notes_on_later_effects(entry: &WorkloadPlan, adopt_command: &str) -> Vec<String> {
     let mut notes = BTreeSet::new();
-    let Entry { subject, decision, .. } = entry;
-    if decision.step.fits() {
-        notes.insert(note_on_rollout(&subject.rollout.outlook, adopt_command));
+    let WorkloadPlan { subject, decision, .. } = entry;
+    if decision.step.is_adoptable_or_adopted() {
+        notes.insert(format_note_on_next_rollout(&subject.rollout.outlook, adopt_command));
     }
-    if !decision.restored.is_empty() {
+    if !decision.restored_run_ids.is_empty() {
         notes.insert(format!(
             "a restart has cost a server its maxmemory; `{adopt_command} --apply --now` gives it back."
         ));
     }
-    if decision.needs_consent && subject.is_adopted && subject.rollout.outlook == Outlook::Kept {
+    if decision.needs_consent && subject.is_adopted && subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook
+    {
         notes.insert(
             "the adoption is made already, so the next rollout wakes the eviction policy unless you undo it."
                 .to_owned(),
@@ -29,14 +30,18 @@ pub(super) fn list_notes(entry: &Entry, adopt_command: &str) -> Vec<String> {
     }
     for server in &entry.servers {
         let Ok(sample) = &server.sample else { continue };
-        if entry.may_bound(server) || decision.step == AdoptionStep::Configure {
-            for policy in [&sample.policy].into_iter().chain(subject.rollout.policies.get(&server.container)) {
-                notes.insert(format!("under {policy}, a server at its maxmemory {}.", describe_when_full(policy)));
+        if entry.may_set_maxmemory_on(server) || decision.step == AdoptionStep::Configure {
+            for policy in [&sample.policy].into_iter().chain(subject.rollout.eviction_policies.get(&server.container)) {
+                notes.insert(format!(
+                    "under {policy}, a server at its maxmemory {}.",
+                    describe_behaviour_at_maxmemory(policy)
+                ));
             }
         }
-        let looks_bounded = decision.step.fits() || decision.step == AdoptionStep::Bounded;
-        let has_bounded_master = subject.masters.of(sample).is_some_and(|master| master.is_bounded);
-        if looks_bounded && subject.ignores_maxmemory(server) && !has_bounded_master {
+        let looks_bounded = decision.step.is_adoptable_or_adopted() || decision.step == AdoptionStep::Bounded;
+        let has_bounded_master =
+            subject.masters.find_master_of(sample).is_some_and(|master| master.has_or_gets_maxmemory);
+        if looks_bounded && subject.is_replica_ignoring_maxmemory(server) && !has_bounded_master {
             notes.insert(
                 "a replica ignores maxmemory and grows with its master, which this plan does not bound.".to_owned(),
             );
@@ -45,35 +50,35 @@ pub(super) fn list_notes(entry: &Entry, adopt_command: &str) -> Vec<String> {
     notes.into_iter().collect()
 }
 
-pub(super) fn note_on_undo(entry: &Entry, adopt_command: &str) -> Option<String> {
-    if entry.subject.rollout.outlook != Outlook::Configured {
+pub(super) fn format_note_if_undo_leaves_maxmemory(entry: &WorkloadPlan, adopt_command: &str) -> Option<String> {
+    if entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
     }
     Some(format!(
         "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
          away, with a restart (docs/lifecycle.md). Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
          of a Deployment.",
-        quote_for_shell(&entry.subject.name().namespace)
+        quote_for_shell(&entry.subject.workload_ref().namespace)
     ))
 }
 
 /// Explains the effect of a restart and of the next rollout on the maxmemory of an adopted workload.
-fn note_on_rollout(outlook: &Outlook, adopt_command: &str) -> String {
+fn format_note_on_next_rollout(outlook: &MaxmemoryAfterRollout, adopt_command: &str) -> String {
     let restart =
         format!("a server that restarts has no maxmemory again; `{adopt_command} --apply --now` sets it anew");
     match outlook {
-        Outlook::Configured => {
+        MaxmemoryAfterRollout::AlreadyConfigured => {
             format!(
                 "a Pod that started without the maxmemory of its workload gets it when it is replaced. Until then, {restart}."
             )
         }
-        Outlook::Kept => {
+        MaxmemoryAfterRollout::AddedByWebhook => {
             format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}.")
         }
-        Outlook::Lost(reason) => format!(
+        MaxmemoryAfterRollout::Lost(reason) => format!(
             "the next rollout will NOT keep maxmemory, because {reason}. Write it into the configuration. Until then, {restart}."
         ),
-        Outlook::Unknown(reason) => {
+        MaxmemoryAfterRollout::Unknown(reason) => {
             format!("it is unknown whether the next rollout keeps maxmemory: {reason}. Until one does, {restart}.")
         }
     }

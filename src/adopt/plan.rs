@@ -5,23 +5,23 @@ use std::collections::BTreeMap;
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
-use super::decide::{AdoptionStep, NextStep, decide};
-use super::masters::Master;
-use super::rollout::{NextRollout, Outlook};
-use super::server::Server;
-use super::subject::Subject;
+use super::decide::{AdoptionDecision, AdoptionStep, decide_next_step};
+use super::masters::MasterMemory;
+use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
+use super::server::QueriedServer;
+use super::subject::AdoptionCandidate;
 use crate::cluster::{ClusterReader, ReadError};
 use crate::engine::OwnerRelation;
-use crate::live::{AT_ONCE, Survey, WorkloadQuery};
+use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Role;
 
 /// The plan of one `adopt` run: each workload with Redis servers, its next step, and the changes made so far.
-pub(crate) struct Plan {
+pub(crate) struct AdoptionPlan {
     pub(super) time: Timestamp,
-    pub(super) entries: Vec<Entry>,
+    pub(super) entries: Vec<WorkloadPlan>,
     /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
     /// The command line that produces this plan again. The printed notes quote it.
@@ -37,11 +37,11 @@ pub(crate) struct PlanOptions {
 }
 
 /// The part of an adoption plan that concerns one workload.
-pub(super) struct Entry {
-    pub(super) subject: Subject,
+pub(super) struct WorkloadPlan {
+    pub(super) subject: AdoptionCandidate,
     pub(super) query: WorkloadQuery,
-    pub(super) servers: Vec<Server>,
-    pub(super) decision: NextStep,
+    pub(super) servers: Vec<QueriedServer>,
+    pub(super) decision: AdoptionDecision,
     /// A message for each change that this run has made.
     pub(super) changes: Vec<String>,
     /// A message for each server that this run has skipped as planned, because the server refuses `CONFIG`.
@@ -50,30 +50,36 @@ pub(super) struct Entry {
     pub(super) failures: Vec<String>,
 }
 
-impl Plan {
+impl AdoptionPlan {
     /// Queries the servers of these workloads, and chooses the next step for each workload. It changes nothing.
     ///
     /// # Errors
     /// Fails if the Pods can't be listed.
-    pub(crate) async fn make(
-        survey: &Survey,
+    pub(crate) async fn query_servers_and_plan(
+        survey: &ServerSurvey,
         reader: &ClusterReader,
         policies: &Policies,
         mut workloads: Vec<ManifestWorkload<'_>>,
         options: PlanOptions,
     ) -> Result<Self, ReadError> {
-        workloads.retain(may_run_server);
-        let subjects = map_in_parallel(&workloads, |manifest| Subject::from_manifest(policies, manifest));
-        let rollouts = stream::iter(&workloads).map(|manifest| NextRollout::predict(reader, policies, manifest));
-        let rollouts: Vec<NextRollout> = rollouts.buffered(AT_ONCE).collect().await;
+        workloads.retain(may_run_redis_server);
+        let subjects = map_in_parallel(&workloads, |manifest| AdoptionCandidate::from_manifest(policies, manifest));
+        let rollouts = stream::iter(&workloads)
+            .map(|manifest| RolloutPrediction::predict_with_dry_run(reader, policies, manifest));
+        let rollouts: Vec<RolloutPrediction> = rollouts.buffered(MAX_CONCURRENT_QUERIES).collect().await;
         let mut entries = Vec::with_capacity(workloads.len());
         for ((manifest, subject), rollout) in workloads.iter().zip(subjects).zip(rollouts) {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
-            let query = query.in_resource(manifest.name(), manifest.is_first()).of_servers(MAXMEMORY);
-            entries.push(Entry::new(Subject { rollout, allows_eviction: options.allows_eviction, ..subject }, query));
+            let query = query
+                .into_operator_component(manifest.name(), manifest.is_plain_or_first_component())
+                .restrict_to_servers_and_directive(MAXMEMORY);
+            entries.push(WorkloadPlan::new(
+                AdoptionCandidate { rollout, allows_eviction: options.allows_eviction, ..subject },
+                query,
+            ));
         }
-        measure(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
-        link_replicas(&mut entries);
+        query_servers_and_update_decisions(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
+        link_replicas_to_running_masters(&mut entries);
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, command: options.command })
     }
 
@@ -82,25 +88,30 @@ impl Plan {
     }
 
     /// Lists the workloads by their next step, and then by name.
-    pub(super) fn in_order(&self) -> Vec<&Entry> {
-        let mut entries: Vec<&Entry> = self.entries.iter().collect();
-        entries.sort_by_key(|entry| (entry.decision.step, &entry.subject.name().namespace, &entry.subject.name().name));
+    pub(super) fn list_workloads_sorted_by_step(&self) -> Vec<&WorkloadPlan> {
+        let mut entries: Vec<&WorkloadPlan> = self.entries.iter().collect();
+        entries.sort_by_key(|entry| {
+            (entry.decision.step, &entry.subject.workload_ref().namespace, &entry.subject.workload_ref().name)
+        });
         entries
     }
 }
 
 /// Queries the servers of these workloads, and updates the decision for each workload.
-pub(super) async fn measure(survey: &Survey, entries: &mut [&mut Entry]) -> Result<(), ReadError> {
+pub(super) async fn query_servers_and_update_decisions(
+    survey: &ServerSurvey,
+    entries: &mut [&mut WorkloadPlan],
+) -> Result<(), ReadError> {
     let queries: Vec<WorkloadQuery> = entries.iter().map(|entry| entry.query.clone()).collect();
-    for (entry, pod_servers) in entries.iter_mut().zip(survey.ask_pods(&queries).await?) {
-        entry.servers = pod_servers.into_iter().filter_map(Server::read).collect();
-        entry.decide();
+    for (entry, pod_servers) in entries.iter_mut().zip(survey.query_servers_in_running_pods(&queries).await?) {
+        entry.servers = pod_servers.into_iter().filter_map(QueriedServer::from_query_unless_sentinel).collect();
+        entry.update_decision();
     }
     Ok(())
 }
 
 /// Records in each workload the running masters of its replicas, and then updates the workload's decision.
-pub(super) fn link_replicas(entries: &mut [Entry]) {
+pub(super) fn link_replicas_to_running_masters(entries: &mut [WorkloadPlan]) {
     let mut masters = BTreeMap::new();
     for entry in &*entries {
         for server in &entry.servers {
@@ -108,12 +119,12 @@ pub(super) fn link_replicas(entries: &mut [Entry]) {
             if sample.is_replica || sample.replication_id.is_empty() {
                 continue;
             }
-            let maxmemory = entry.planned(server).unwrap_or(0).max(sample.maxmemory);
-            let master = Master {
+            let maxmemory = entry.planned_maxmemory(server).unwrap_or(0).max(sample.maxmemory);
+            let master = MasterMemory {
                 name: server.pod.clone(),
                 maxmemory: Some(maxmemory).filter(|bytes| *bytes > 0),
-                limit: entry.subject.limit_of(server),
-                is_bounded: sample.maxmemory > 0 || entry.may_bound(server),
+                limit: entry.subject.effective_memory_limit(server),
+                has_or_gets_maxmemory: sample.maxmemory > 0 || entry.may_set_maxmemory_on(server),
             };
             masters.insert(sample.replication_id.clone(), master);
         }
@@ -124,69 +135,71 @@ pub(super) fn link_replicas(entries: &mut [Entry]) {
                 entry.subject.masters.running.insert(sample.replication_id.clone(), master.clone());
             }
         }
-        entry.decide();
+        entry.update_decision();
     }
 }
 
 /// Returns true if the workload may run a Redis server. It is false for Sentinels, and for a Pod whose owning workload
 /// is listed too.
-fn may_run_server(manifest: &ManifestWorkload) -> bool {
+fn may_run_redis_server(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
-    manifest.standing != OwnerRelation::ShrunkPod
-        && manifest.is_made()
+    manifest.owner_relation != OwnerRelation::ShrunkPod
+        && manifest.is_accepted_by_operator()
         && containers.any(|container| matches!(container.role, Role::Server | Role::Unknown))
 }
 
-impl Entry {
-    pub(super) fn new(subject: Subject, query: WorkloadQuery) -> Self {
-        let decision = decide(&subject, &[]);
+impl WorkloadPlan {
+    pub(super) fn new(subject: AdoptionCandidate, query: WorkloadQuery) -> Self {
+        let decision = decide_next_step(&subject, &[]);
         let (changes, skipped, failures) = Default::default();
         Self { subject, query, servers: Vec::new(), decision, changes, skipped, failures }
     }
 
-    pub(super) fn decide(&mut self) {
-        self.decision = decide(&self.subject, &self.servers);
+    pub(super) fn update_decision(&mut self) {
+        self.decision = decide_next_step(&self.subject, &self.servers);
     }
 
     /// Returns the maxmemory that a server would get; `None` if the server keeps its own value, or none can be derived.
-    pub(super) fn planned(&self, server: &Server) -> Option<u64> {
-        if !self.subject.may_set(server) {
+    pub(super) fn planned_maxmemory(&self, server: &QueriedServer) -> Option<u64> {
+        if !self.subject.is_maxmemory_unset_or_set_by_adopt(server) {
             return None;
         }
-        self.decision.targets.get(&server.container).copied()
+        self.decision.maxmemory_by_container.get(&server.container).copied()
     }
 
     /// Returns true if the decision allows setting the planned maxmemory on this server.
-    pub(super) fn may_bound(&self, server: &Server) -> bool {
-        self.decision.step.fits()
-            || server.sample.as_ref().is_ok_and(|sample| self.decision.restored.contains(&sample.run))
+    pub(super) fn may_set_maxmemory_on(&self, server: &QueriedServer) -> bool {
+        self.decision.step.is_adoptable_or_adopted()
+            || server.sample.as_ref().is_ok_and(|sample| self.decision.restored_run_ids.contains(&sample.run_id))
     }
 
     /// Returns true if the output should show the adoption's effects: it can go ahead, or lacks only
     /// `--allow-eviction`.
-    pub(super) fn shows_effects(&self) -> bool {
-        self.decision.step.fits()
+    pub(super) fn should_print_adoption_effects(&self) -> bool {
+        self.decision.step.is_adoptable_or_adopted()
             || self.decision.step == AdoptionStep::NeedsConsent
-            || !self.decision.restored.is_empty()
+            || !self.decision.restored_run_ids.is_empty()
     }
 
     /// Returns the bytes that the next rollout adds to the memory requests, summed over the workload's Pods.
-    pub(super) fn added_request(&self) -> u64 {
-        self.subject.rollout.added_request.saturating_mul(self.subject.expected_pods())
+    pub(super) fn total_added_memory_request(&self) -> u64 {
+        self.subject.rollout.added_request.saturating_mul(self.subject.expected_pod_count())
     }
 
     /// Lists the maxmemory edits that the user should make in the manifest or Helm values. The list is empty unless a
     /// GitOps tool manages the workload, or no webhook would write the maxmemory.
-    pub(super) fn lines_for_repository(&self) -> Vec<String> {
+    pub(super) fn list_manifest_edits_for_user(&self) -> Vec<String> {
         let is_wanted = match self.subject.rollout.outlook {
-            Outlook::Configured => false,
-            Outlook::Lost(_) => true,
-            Outlook::Kept | Outlook::Unknown(_) => self.subject.workload.gitops.is_some(),
+            MaxmemoryAfterRollout::AlreadyConfigured => false,
+            MaxmemoryAfterRollout::Lost(_) => true,
+            MaxmemoryAfterRollout::AddedByWebhook | MaxmemoryAfterRollout::Unknown(_) => {
+                self.subject.workload.gitops.is_some()
+            }
         };
-        if !is_wanted || !self.decision.step.fits() {
+        if !is_wanted || !self.decision.step.is_adoptable_or_adopted() {
             return Vec::new();
         }
-        let targets = self.decision.targets.iter();
-        targets.map(|(container, bytes)| self.subject.describe_fix(container, *bytes)).collect()
+        let targets = self.decision.maxmemory_by_container.iter();
+        targets.map(|(container, bytes)| self.subject.describe_how_to_set_maxmemory(container, *bytes)).collect()
     }
 }

@@ -20,21 +20,21 @@ use crate::workload::Workload;
 
 /// The predicted result of a workload's next rollout.
 #[derive(Debug, Default)]
-pub(super) struct NextRollout {
+pub(super) struct RolloutPrediction {
     /// The maxmemory in bytes that each container gets, or else would get from an enforcing webhook.
     pub(super) maxmemory: BTreeMap<String, u64>,
-    pub(super) outlook: Outlook,
+    pub(super) outlook: MaxmemoryAfterRollout,
     /// The `maxmemory-policy` of each container that gets a maxmemory, by container name.
-    pub(super) policies: BTreeMap<String, String>,
+    pub(super) eviction_policies: BTreeMap<String, String>,
     /// The values that the webhook adds or changes.
-    pub(super) changes: Vec<Change>,
+    pub(super) changes: Vec<RolloutValue>,
     /// The bytes by which the memory requests of one Pod grow.
     pub(super) added_request: u64,
 }
 
 /// A value that the webhook writes into a container at a rollout.
 #[derive(Debug, PartialEq, Eq, serde::Serialize)]
-pub(super) struct Change {
+pub(super) struct RolloutValue {
     pub(super) container: String,
     /// The name of a Redis directive, or the path of a field in the container.
     pub(super) setting: String,
@@ -43,55 +43,67 @@ pub(super) struct Change {
 
 /// The state of the servers' maxmemory after the next rollout.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) enum Outlook {
+pub(super) enum MaxmemoryAfterRollout {
     /// The servers' configuration already has a maxmemory.
-    Configured,
+    AlreadyConfigured,
     /// The webhook adds a maxmemory at the rollout.
     #[default]
-    Kept,
+    AddedByWebhook,
     /// The rollout adds no maxmemory. The text gives the reason.
     Lost(&'static str),
     /// The dry run of the rollout failed. The text gives the reason.
     Unknown(String),
 }
 
-impl NextRollout {
-    pub(super) async fn predict(reader: &ClusterReader, policies: &Policies, manifest: &ManifestWorkload<'_>) -> Self {
-        let (workload, stored) = (&*manifest.workload, manifest.resource());
-        let configured = list_maxmemory(workload);
+impl RolloutPrediction {
+    pub(super) async fn predict_with_dry_run(
+        reader: &ClusterReader,
+        policies: &Policies,
+        manifest: &ManifestWorkload<'_>,
+    ) -> Self {
+        let (workload, stored) = (&*manifest.workload, manifest.written_object());
+        let configured = read_maxmemory_by_container(workload);
         let servers = workload.servers().count();
         if configured.len() == servers {
-            return Self { maxmemory: configured, outlook: Outlook::Configured, ..Self::default() };
+            return Self {
+                maxmemory: configured,
+                outlook: MaxmemoryAfterRollout::AlreadyConfigured,
+                ..Self::default()
+            };
         }
         if manifest.component().is_some() || workload.operator.is_some() {
             return Self {
                 maxmemory: configured,
-                outlook: Outlook::Lost("an operator makes its Pods"),
+                outlook: MaxmemoryAfterRollout::Lost("an operator makes its Pods"),
                 ..Self::default()
             };
         }
         let Some(mut rolled) = with_pod_restart_change(stored) else {
             return Self {
                 maxmemory: configured,
-                outlook: Outlook::Lost("it has no Pod template to patch"),
+                outlook: MaxmemoryAfterRollout::Lost("it has no Pod template to patch"),
                 ..Self::default()
             };
         };
-        let patch = adopt_and_restart(Timestamp::now());
+        let patch = build_adopt_and_restart_patch(Timestamp::now());
         json_patch::merge(&mut rolled, &patch);
-        let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::expand_plan_if_present(object));
+        let read =
+            |object: &Arc<Value>| Self::from_rolled_object(policies, manifest, &plan::expand_plan_if_present(object));
         let predicted =
             read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
         let dry_run = match reader.dry_run_merge_patch(&workload.object, &patch).await {
             Ok(object) => read(&Arc::new(object)),
             Err(error) if error.to_string().contains("cannot patch") => {
                 return Self {
-                    outlook: Outlook::Unknown("a dry run requires the right to patch".to_owned()),
+                    outlook: MaxmemoryAfterRollout::Unknown("a dry run requires the right to patch".to_owned()),
                     ..predicted
                 };
             }
             Err(error) => {
-                return Self { outlook: Outlook::Unknown(format!("its dry run was refused: {error}")), ..predicted };
+                return Self {
+                    outlook: MaxmemoryAfterRollout::Unknown(format!("its dry run was refused: {error}")),
+                    ..predicted
+                };
             }
         };
         if dry_run.maxmemory.len() == servers {
@@ -102,34 +114,35 @@ impl NextRollout {
         } else {
             "its policy or its configuration keeps the webhook from writing one"
         };
-        Self { maxmemory: predicted.maxmemory, outlook: Outlook::Lost(reason), ..dry_run }
+        Self { maxmemory: predicted.maxmemory, outlook: MaxmemoryAfterRollout::Lost(reason), ..dry_run }
     }
 
     /// Builds the prediction by comparing a workload with the object that its rollout would store. The caller has
     /// already expanded that object's plan annotation.
-    fn compare(policies: &Policies, manifest: &ManifestWorkload, rolled_object: &Arc<Value>) -> Self {
+    fn from_rolled_object(policies: &Policies, manifest: &ManifestWorkload, rolled_object: &Arc<Value>) -> Self {
         let Some(rolled) = policies.read_workload(rolled_object, manifest.inventory()) else { return Self::default() };
-        let mut rollout = Self { maxmemory: list_maxmemory(&rolled), ..Self::default() };
+        let mut rollout = Self { maxmemory: read_maxmemory_by_container(&rolled), ..Self::default() };
         for server in rolled.servers().filter(|server| rollout.maxmemory.contains_key(&server.name)) {
             if let Some(policy) = server.config.as_ref().and_then(|config| config.maxmemory_policy.value()) {
-                rollout.policies.insert(server.name.clone(), policy.value.to_ascii_lowercase());
+                rollout.eviction_policies.insert(server.name.clone(), policy.value.to_ascii_lowercase());
             }
         }
-        let before = list_written(&manifest.workload, &plan::expand_plan_if_present(manifest.resource()));
-        rollout.changes = list_written(&rolled, rolled_object);
+        let before = list_owned_values(&manifest.workload, &plan::expand_plan_if_present(manifest.written_object()));
+        rollout.changes = list_owned_values(&rolled, rolled_object);
         rollout.changes.retain(|change| !before.contains(change));
-        rollout.added_request = sum_requests(&rolled).saturating_sub(sum_requests(&manifest.workload));
+        rollout.added_request =
+            sum_pod_memory_requests(&rolled).saturating_sub(sum_pod_memory_requests(&manifest.workload));
         rollout
     }
 }
 
 /// Lists the owned values in an object, except those that may contain a password.
-fn list_written(workload: &Workload, object: &Value) -> Vec<Change> {
+fn list_owned_values(workload: &Workload, object: &Value) -> Vec<RolloutValue> {
     let values = MarkedWorkload::read(workload, object).values.into_iter().filter(|value| value.holds);
-    values.map(|value| Change { container: value.container, setting: value.path, value: value.set }).collect()
+    values.map(|value| RolloutValue { container: value.container, setting: value.path, value: value.set }).collect()
 }
 
-fn sum_requests(workload: &Workload) -> u64 {
+fn sum_pod_memory_requests(workload: &Workload) -> u64 {
     let mut sum: u64 = 0;
     for container in &workload.containers {
         let memory = &container.memory;
@@ -142,14 +155,14 @@ fn sum_requests(workload: &Workload) -> u64 {
 
 /// Returns a merge patch that adopts and restarts a workload. The patch blanks the stored measurement, because
 /// `--apply` would replace that too.
-fn adopt_and_restart(now: Timestamp) -> Value {
+fn build_adopt_and_restart_patch(now: Timestamp) -> Value {
     json!({
         "metadata": {"annotations": {ADOPT: "true", MEASURED_ANNOTATION: Measurement::new(now).to_annotation()}},
         "spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": now.to_string()}}}},
     })
 }
 
-fn list_maxmemory(workload: &Workload) -> BTreeMap<String, u64> {
+fn read_maxmemory_by_container(workload: &Workload) -> BTreeMap<String, u64> {
     let mut by_container = BTreeMap::new();
     for server in workload.servers() {
         let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());

@@ -1,29 +1,29 @@
 //! A running Redis server, and the `INFO` values that decide whether it can be given a maxmemory.
 
-use crate::live::{Contact, PodServer, Refusal, Restarts};
+use crate::live::{ContainerRestarts, PodEndpoint, PodServer, QueryError};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Answers;
 
 /// The Redis server in one container of a Pod, with the result of querying it.
 #[derive(Debug, Clone)]
-pub(super) struct Server {
+pub(super) struct QueriedServer {
     pub(super) pod: String,
     pub(super) container: String,
     /// The memory limit of the running container, in bytes.
     pub(super) limit: Option<u64>,
-    pub(super) restarts: Restarts,
+    pub(super) restarts: ContainerRestarts,
     /// The server's `INFO` values, or a description of the missing input (such as a password) needed to read them.
-    pub(super) sample: Result<Sample, String>,
+    pub(super) sample: Result<ServerInfo, String>,
     /// False if the server's `CONFIG` command is renamed or not permitted.
-    pub(super) takes_config: bool,
-    pub(super) contact: Contact,
+    pub(super) accepts_config_command: bool,
+    pub(super) contact: PodEndpoint,
 }
 
 /// The values from one `INFO` reply that adoption needs. Amounts are in bytes.
 #[derive(Debug, Clone)]
-pub(super) struct Sample {
+pub(super) struct ServerInfo {
     /// The `run_id`, which changes each time the server starts.
-    pub(super) run: String,
+    pub(super) run_id: String,
     /// The used memory that Redis compares with maxmemory.
     pub(super) data: u64,
     pub(super) peak: u64,
@@ -36,30 +36,31 @@ pub(super) struct Sample {
     /// The `maxmemory-policy`; empty if `INFO` does not report it.
     pub(super) policy: String,
     /// True if the server was started with a configuration file, which `CONFIG REWRITE` may change.
-    pub(super) has_file: bool,
+    pub(super) has_config_file: bool,
     /// True while the server loads its data from disk or syncs from a master, or has never synced.
     pub(super) is_loading: bool,
 }
 
-impl Server {
+impl QueriedServer {
     /// Reads the result of querying a Pod's server; `None` if the process turns out to be a Sentinel.
-    pub(super) fn read(pod_server: PodServer) -> Option<Self> {
-        let PodServer { live, refusals, mut restarts, endpoint: contact } = pod_server;
+    pub(super) fn from_query_unless_sentinel(pod_server: PodServer) -> Option<Self> {
+        let PodServer { live, errors: refusals, mut restarts, endpoint: contact } = pod_server;
         // In a loop of OOM kills the Pod's status lags behind, so a refused connection also counts as down.
-        restarts.is_down |= restarts.was_oom_killed && matches!(refusals.first(), Some(Refusal::ConnectionRefused(_)));
+        restarts.is_down |=
+            restarts.was_oom_killed && matches!(refusals.first(), Some(QueryError::ConnectionRefused(_)));
         let info = &live.answers.info;
         if info.text("redis_mode").or(info.text("server_mode")) == Some("sentinel") {
             return None;
         }
-        let sample = Sample::read(&live.answers).ok_or_else(|| match refusals.first() {
-            Some(Refusal::NoPassword) => {
+        let sample = ServerInfo::from_info_reply(&live.answers).ok_or_else(|| match refusals.first() {
+            Some(QueryError::NoPassword) => {
                 format!("a password for {} (--live-secrets, or --live-credentials FILE)", live.name)
             }
-            Some(refusal) => refusal.requirement(&live.name),
+            Some(refusal) => refusal.describe_missing_input(&live.name),
             None => format!("the memory figures in the INFO of {}", live.name),
         });
         Some(Self {
-            takes_config: live.answers.config.text(MAXMEMORY).is_some(),
+            accepts_config_command: live.answers.config.text(MAXMEMORY).is_some(),
             pod: live.name,
             container: live.container,
             limit: live.limit_bytes,
@@ -70,38 +71,38 @@ impl Server {
     }
 }
 
-impl Sample {
-    pub(super) fn read(answers: &Answers) -> Option<Self> {
+impl ServerInfo {
+    pub(super) fn from_info_reply(answers: &Answers) -> Option<Self> {
         let info = &answers.info;
         let data = answers.bytes_counted_for_maxmemory()?;
         let is_busy = ["loading", "master_sync_in_progress"].iter().any(|name| info.number(name) == Some(1));
         Some(Self {
-            run: to_word(info.text("run_id")?),
+            run_id: sanitise_info_value(info.text("run_id")?),
             data,
             peak: info.number("used_memory_peak").unwrap_or(0).max(data),
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
-            replication_id: to_word(info.text("master_replid").unwrap_or_default()),
-            policy: to_word(info.text("maxmemory_policy").unwrap_or_default()),
-            has_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
+            replication_id: sanitise_info_value(info.text("master_replid").unwrap_or_default()),
+            policy: sanitise_info_value(info.text("maxmemory_policy").unwrap_or_default()),
+            has_config_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
             is_loading: is_busy || answers.has_never_synced(),
         })
     }
 
     /// Returns true if the policy is `allkeys-*`, under which a full server evicts keys and never refuses a write.
-    pub(super) fn evicts_any_key(&self) -> bool {
+    pub(super) fn has_allkeys_eviction_policy(&self) -> bool {
         self.policy.starts_with("allkeys-")
     }
 
     /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
-    pub(super) fn lowest_maxmemory(&self) -> u64 {
+    pub(super) fn lowest_maxmemory_with_headroom(&self) -> u64 {
         self.data.saturating_add(self.data / 4).max(self.peak)
     }
 }
 
 /// Keeps at most 40 letters, digits and hyphens of an `INFO` value, which is untrusted and is stored in an annotation.
-fn to_word(info_value: &str) -> String {
+fn sanitise_info_value(info_value: &str) -> String {
     /// The length of a genuine Redis `run_id`.
     const MAX_LENGTH: usize = 40;
     info_value.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(MAX_LENGTH).collect()

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::masters::{Masters, evicts_by_itself};
-use super::rollout::NextRollout;
-use super::server::Server;
+use super::masters::{KnownMasters, enforces_maxmemory_as_replica};
+use super::rollout::RolloutPrediction;
+use super::server::QueriedServer;
 use crate::engine::{OPT_OUT, is_opted_out};
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
@@ -18,7 +18,7 @@ use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, has_no_ma
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
-pub(super) struct Subject {
+pub(super) struct AdoptionCandidate {
     pub(super) workload: Workload,
     /// The stored object: the workload itself, or the operator's custom resource that it comes from.
     pub(super) stored: Arc<Value>,
@@ -31,15 +31,15 @@ pub(super) struct Subject {
     pub(super) measurement: Option<Measurement>,
     /// The description of the fix for each container's missing maxmemory, by container name.
     pub(super) fixes: BTreeMap<String, String>,
-    pub(super) rollout: NextRollout,
-    pub(super) masters: Masters,
+    pub(super) rollout: RolloutPrediction,
+    pub(super) masters: KnownMasters,
     /// True if `--allow-eviction` was given, so that this run may activate the workload's eviction policy.
     pub(super) allows_eviction: bool,
     /// The workload's purpose, such as cache or queue; `None` if it is unknown, or the ruleset ignores purposes.
     pub(super) purpose: Option<KnownPurpose>,
 }
 
-impl Subject {
+impl AdoptionCandidate {
     /// Creates a candidate from the stored object alone, without the policy's findings or a rollout prediction.
     pub(super) fn new(workload: Workload, stored: Arc<Value>, derivation: Derivation) -> Self {
         let adopt = string_in_map(&stored, "/metadata/annotations", ADOPT);
@@ -54,8 +54,8 @@ impl Subject {
             is_adopted: adopt == Some("true"),
             measurement: Measurement::read_from_annotation(&stored),
             fixes: BTreeMap::new(),
-            rollout: NextRollout::default(),
-            masters: Masters::default(),
+            rollout: RolloutPrediction::default(),
+            masters: KnownMasters::default(),
             allows_eviction: false,
             purpose: None,
             workload,
@@ -67,10 +67,10 @@ impl Subject {
     pub(super) fn from_manifest(policies: &Policies, manifest: &ManifestWorkload) -> Self {
         let policy = policies.of(&Target::workload(&manifest.workload, manifest.object()));
         let mut subject =
-            Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.resource()), policy.derivation);
-        subject.masters = Masters::from_manifest(manifest, policy.derivation);
+            Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
+        subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
-            subject.purpose = manifest.purpose(policies);
+            subject.purpose = manifest.find_purpose(policies);
         }
         if manifest.component().is_some() {
             subject.resource = Some(manifest.name().to_string());
@@ -90,32 +90,35 @@ impl Subject {
         subject
     }
 
-    pub(super) fn name(&self) -> &ObjectRef {
+    pub(super) fn workload_ref(&self) -> &ObjectRef {
         &self.workload.object
     }
 
     /// Returns the number of Pods that the workload should have.
-    pub(super) fn expected_pods(&self) -> u64 {
+    pub(super) fn expected_pod_count(&self) -> u64 {
         let scheduled = self.stored.pointer("/status/desiredNumberScheduled").and_then(Value::as_u64);
         self.workload.replicas.value().copied().or(scheduled).unwrap_or(1)
     }
 
-    pub(super) fn container(&self, name: &str) -> Option<&Container> {
+    pub(super) fn find_server_container(&self, name: &str) -> Option<&Container> {
         self.workload.servers().find(|container| container.name == name)
     }
 
     /// Returns the lower of two memory limits: that of the running container, and that in the Pod template.
-    pub(super) fn limit_of(&self, server: &Server) -> Option<u64> {
-        let declared = self.container(&server.container).and_then(|container| container.memory.limit_bytes());
+    pub(super) fn effective_memory_limit(&self, server: &QueriedServer) -> Option<u64> {
+        let declared =
+            self.find_server_container(&server.container).and_then(|container| container.memory.limit_bytes());
         [server.limit, declared].into_iter().flatten().filter(|limit| *limit > 0).min()
     }
 
     /// Returns the maxmemory to give a container's servers; `None` if they have no memory limit, or a tiny limit.
-    pub(super) fn target(&self, container_name: &str, servers: &[Server]) -> Option<u64> {
-        let model = self.container(container_name)?;
+    pub(super) fn derive_target_maxmemory(&self, container_name: &str, servers: &[QueriedServer]) -> Option<u64> {
+        let model = self.find_server_container(container_name)?;
         let container_servers = servers.iter().filter(|server| server.container == container_name);
-        let limit =
-            container_servers.map(|server| self.limit_of(server)).min().unwrap_or(model.memory.limit_bytes())?;
+        let limit = container_servers
+            .map(|server| self.effective_memory_limit(server))
+            .min()
+            .unwrap_or(model.memory.limit_bytes())?;
         let derived = self.derivation.maxmemory_for(&self.workload, model, limit)?;
         Some(match self.rollout.maxmemory.get(container_name) {
             // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod
@@ -130,25 +133,31 @@ impl Subject {
 
     /// Finds the record showing that `adopt` set the server's current maxmemory. The record also matches after a
     /// restart, if a rewritten configuration file may have restored the value.
-    pub(super) fn find_set(&self, server: &Server) -> Option<&SetMaxmemory> {
+    pub(super) fn find_record_of_current_maxmemory(&self, server: &QueriedServer) -> Option<&SetMaxmemory> {
         let sample = server.sample.as_ref().ok()?;
-        let may_be_from_file = sample.has_file && self.container(&server.container).is_some_and(has_no_maxmemory);
-        self.records_of(server).find(|set| set.bytes == sample.maxmemory && (set.run == sample.run || may_be_from_file))
+        let may_be_from_file =
+            sample.has_config_file && self.find_server_container(&server.container).is_some_and(has_no_maxmemory);
+        self.list_maxmemory_records(server)
+            .find(|set| set.bytes == sample.maxmemory && (set.run == sample.run_id || may_be_from_file))
     }
 
     /// Lists the recorded maxmemory values that `adopt` set in this server's container, also before its last restart.
-    pub(super) fn records_of<'a>(&'a self, server: &Server) -> impl Iterator<Item = &'a SetMaxmemory> {
+    pub(super) fn list_maxmemory_records<'a>(
+        &'a self,
+        server: &QueriedServer,
+    ) -> impl Iterator<Item = &'a SetMaxmemory> {
         let records = self.measurement.iter().flat_map(|measurement| &measurement.set);
         records.filter(|set| set.pod == server.pod && set.container == server.container)
     }
 
     /// Returns true if a server runs without a maxmemory, or with a maxmemory that `adopt` has set.
-    pub(super) fn may_set(&self, server: &Server) -> bool {
-        server.sample.as_ref().is_ok_and(|sample| sample.maxmemory == 0) || self.find_set(server).is_some()
+    pub(super) fn is_maxmemory_unset_or_set_by_adopt(&self, server: &QueriedServer) -> bool {
+        server.sample.as_ref().is_ok_and(|sample| sample.maxmemory == 0)
+            || self.find_record_of_current_maxmemory(server).is_some()
     }
 
     /// Returns the recorded maxmemory of an adopted server that now runs without any, such as after a restart.
-    pub(super) fn lost_bound(&self, server: &Server) -> Option<u64> {
+    pub(super) fn find_maxmemory_lost_in_restart(&self, server: &QueriedServer) -> Option<u64> {
         if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
             return None;
         }
@@ -156,13 +165,13 @@ impl Subject {
     }
 
     /// Returns true if the server is a replica that takes all of its master's data, regardless of its own maxmemory.
-    pub(super) fn ignores_maxmemory(&self, server: &Server) -> bool {
+    pub(super) fn is_replica_ignoring_maxmemory(&self, server: &QueriedServer) -> bool {
         server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
-            && !self.container(&server.container).is_some_and(evicts_by_itself)
+            && !self.find_server_container(&server.container).is_some_and(enforces_maxmemory_as_replica)
     }
 
     /// Returns an instruction for setting a container's maxmemory in its manifest, Helm values or custom resource.
-    pub(super) fn describe_fix(&self, container_name: &str, maxmemory: u64) -> String {
+    pub(super) fn describe_how_to_set_maxmemory(&self, container_name: &str, maxmemory: u64) -> String {
         let value = size::format_redis_size(maxmemory);
         match self.fixes.get(container_name).filter(|fix| fix.contains(&format!(" {value}"))) {
             Some(fix) => fix.clone(),

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::apply::Timing;
+use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
-use super::notes::list_notes;
-use super::plan::{Entry, link_replicas};
-use super::rollout::Outlook;
-use super::server::{Sample, Server};
-use super::subject::Subject;
-use super::undo::find_to_undo;
-use super::write::Rewrites;
+use super::notes::list_notes_on_later_effects;
+use super::plan::{WorkloadPlan, link_replicas_to_running_masters};
+use super::rollout::MaxmemoryAfterRollout;
+use super::server::{QueriedServer, ServerInfo};
+use super::subject::AdoptionCandidate;
+use super::undo::find_maxmemory_record_to_undo;
+use super::write::ConfigRewriteEvidence;
 use crate::kubernetes::Snapshot;
-use crate::live::{Contact, Restarts, WorkloadQuery};
+use crate::live::{ContainerRestarts, PodEndpoint, WorkloadQuery};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules::{ADOPT, Derivation, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
@@ -35,9 +35,9 @@ fn stateful_set_with(field: &str, value: Value) -> Value {
 }
 
 /// Returns a master that has no maxmemory and stores `data_mib` MiB of data.
-fn server(index: usize, data_mib: u64) -> Server {
-    let sample = Sample {
-        run: format!("run{index}"),
+fn server(index: usize, data_mib: u64) -> QueriedServer {
+    let sample = ServerInfo {
+        run_id: format!("run{index}"),
         data: data_mib * MIB,
         peak: data_mib * MIB,
         maxmemory: 0,
@@ -45,57 +45,60 @@ fn server(index: usize, data_mib: u64) -> Server {
         is_replica: false,
         replication_id: "shared".to_owned(),
         policy: "noeviction".to_owned(),
-        has_file: false,
+        has_config_file: false,
         is_loading: false,
     };
-    Server {
+    QueriedServer {
         pod: format!("a-{index}"),
         container: "redis".to_owned(),
         limit: Some(128 * MIB),
-        restarts: Restarts::default(),
+        restarts: ContainerRestarts::default(),
         sample: Ok(sample),
-        takes_config: true,
-        contact: Contact::default(),
+        accepts_config_command: true,
+        contact: PodEndpoint::default(),
     }
 }
 
-fn with_sample(mut server: Server, change: impl FnOnce(&mut Sample)) -> Server {
+fn with_sample(mut server: QueriedServer, change: impl FnOnce(&mut ServerInfo)) -> QueriedServer {
     change(server.sample.as_mut().unwrap());
     server
 }
 
-fn plan(object: Value, servers: Vec<Server>) -> Entry {
+fn plan(object: Value, servers: Vec<QueriedServer>) -> WorkloadPlan {
     let workload = Workload::read(&object, &Snapshot::complete([])).unwrap();
-    let subject = Subject::new(workload, Arc::new(object), Derivation::default());
-    let mut entry = Entry { servers, ..Entry::new(subject, WorkloadQuery::of_address("a:1")) };
-    entry.decide();
+    let subject = AdoptionCandidate::new(workload, Arc::new(object), Derivation::default());
+    let mut entry =
+        WorkloadPlan { servers, ..WorkloadPlan::new(subject, WorkloadQuery::for_standalone_address("a:1")) };
+    entry.update_decision();
     entry
 }
 
 /// Simulates `--apply --now`, after which `servers` are the running servers.
-fn after_apply(mut entry: Entry, servers: Vec<Server>) -> Entry {
-    entry.subject.measurement = Some(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH));
+fn after_apply(mut entry: WorkloadPlan, servers: Vec<QueriedServer>) -> WorkloadPlan {
+    entry.subject.measurement = Some(entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH));
     entry.subject.is_adopted = true;
     entry.servers = servers;
-    entry.decide();
+    entry.update_decision();
     entry
 }
 
 #[track_caller]
-fn assert_not_adopted(entry: &Entry, step: AdoptionStep, expected_message: &str) {
+fn assert_not_adopted(entry: &WorkloadPlan, step: AdoptionStep, expected_message: &str) {
     assert_eq!(entry.decision.step, step, "{}", entry.decision.message);
     assert!(entry.decision.message.contains(expected_message), "{}", entry.decision.message);
-    assert!(!entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
+    assert!(!entry.should_annotate() && entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now).is_empty());
 }
 
 #[test]
 fn data_fits_up_to_four_fifths_of_the_maxmemory() {
     let fitting = plan(stateful_set(1), vec![server(0, 76)]);
     assert_eq!(
-        (fitting.decision.step, fitting.list_to_set(Timing::Now)),
+        (fitting.decision.step, fitting.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
         (AdoptionStep::AdoptNow, vec![(0, 96 * MIB)])
     );
-    assert!(fitting.is_due() && fitting.list_to_set(Timing::AtRollout).is_empty());
+    assert!(
+        fitting.should_annotate() && fitting.list_server_indices_with_new_maxmemory(ApplyTiming::AtRollout).is_empty()
+    );
     assert_not_adopted(
         &plan(stateful_set(1), vec![server(0, 77)]),
         AdoptionStep::RaiseLimit,
@@ -109,20 +112,21 @@ fn data_fits_up_to_four_fifths_of_the_maxmemory() {
 fn advises_a_limit_that_fits_the_data() {
     for data in [1, 30, 143, 1000, 70_000] {
         let unlimited =
-            plan(stateful_set_with("resources", json!({})), vec![Server { limit: None, ..server(0, data) }]);
+            plan(stateful_set_with("resources", json!({})), vec![QueriedServer { limit: None, ..server(0, data) }]);
         assert_not_adopted(&unlimited, AdoptionStep::NeedsLimit, "needs a limit of");
-        let limit = unlimited.decision.limit.unwrap();
+        let limit = unlimited.decision.needed_limit.unwrap();
         assert!(limit <= data * MIB * 2 + 32 * MIB, "{data}: {limit}");
         let limited = stateful_set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
-        let entry = plan(limited, vec![Server { limit: Some(limit), ..server(0, data) }]);
+        let entry = plan(limited, vec![QueriedServer { limit: Some(limit), ..server(0, data) }]);
         assert_eq!(entry.decision.step, AdoptionStep::AdoptNow, "{data}");
     }
 }
 
 #[test]
 fn adopts_only_if_every_pod_answers_and_fits() {
-    let silent = Server { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
-    let looping = Server { restarts: Restarts { count: 5, ..Restarts::default() }, ..server(1, 1) };
+    let silent = QueriedServer { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
+    let looping =
+        QueriedServer { restarts: ContainerRestarts { count: 5, ..ContainerRestarts::default() }, ..server(1, 1) };
     for (others, step, expected_message) in [
         (vec![server(1, 90)], AdoptionStep::RaiseLimit, "a-1 holds 90mb"),
         (vec![silent], AdoptionStep::CannotAsk, "a password for a-1"),
@@ -140,7 +144,10 @@ fn adopts_only_if_every_pod_answers_and_fits() {
 
 #[test]
 fn advises_a_higher_limit_after_a_recent_oom_kill() {
-    let killed = Server { restarts: Restarts { count: 1, is_down: false, was_oom_killed: true }, ..server(0, 1) };
+    let killed = QueriedServer {
+        restarts: ContainerRestarts { count: 1, is_down: false, was_oom_killed: true },
+        ..server(0, 1)
+    };
     assert_eq!(plan(stateful_set(1), vec![killed.clone()]).decision.step, AdoptionStep::AdoptNow, "it was long ago");
     let recent = with_sample(killed, |sample| sample.uptime_seconds = 60);
     assert_not_adopted(
@@ -157,7 +164,7 @@ fn sets_replicas_first_and_keeps_a_maxmemory_set_by_the_user() {
     let replica = |index| with_sample(server(index, 1), |sample| sample.is_replica = true);
     let own = with_sample(replica(2), |sample| sample.maxmemory = 50 * MIB);
     let entry = plan(stateful_set(3), vec![server(0, 1), replica(1), own.clone()]);
-    assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
+    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
     assert_not_adopted(
         &plan(stateful_set(1), vec![own.clone()]),
         AdoptionStep::Configure,
@@ -181,10 +188,10 @@ fn sets_replicas_first_and_keeps_a_maxmemory_set_by_the_user() {
 #[test]
 fn derives_maxmemory_from_the_lower_of_running_and_template_limit() {
     for (running, maxmemory) in [(64, 48), (256, 96)] {
-        let mut entry = plan(stateful_set(1), vec![Server { limit: Some(running * MIB), ..server(0, 1) }]);
+        let mut entry = plan(stateful_set(1), vec![QueriedServer { limit: Some(running * MIB), ..server(0, 1) }]);
         entry.subject.rollout.maxmemory.insert("redis".to_owned(), 96 * MIB);
-        entry.decide();
-        assert_eq!(entry.list_to_set(Timing::Now), [(0, maxmemory * MIB)]);
+        entry.update_decision();
+        assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(0, maxmemory * MIB)]);
     }
 }
 
@@ -192,7 +199,7 @@ fn derives_maxmemory_from_the_lower_of_running_and_template_limit() {
 fn prefers_the_webhooks_maxmemory_to_the_local_policy() {
     let mut entry = plan(stateful_set(1), vec![server(0, 60)]);
     entry.subject.rollout.maxmemory.insert("redis".to_owned(), 64 * MIB);
-    entry.decide();
+    entry.update_decision();
     assert_not_adopted(
         &entry,
         AdoptionStep::RaiseLimit,
@@ -202,10 +209,13 @@ fn prefers_the_webhooks_maxmemory_to_the_local_policy() {
 
 #[test]
 fn defers_to_the_rollout_if_a_server_refuses_config() {
-    let mut entry = plan(stateful_set(1), vec![Server { takes_config: false, ..server(0, 1) }]);
-    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::AdoptAtRollout, vec![]));
-    entry.subject.rollout.outlook = Outlook::Lost("no webhook");
-    entry.decide();
+    let mut entry = plan(stateful_set(1), vec![QueriedServer { accepts_config_command: false, ..server(0, 1) }]);
+    assert_eq!(
+        (entry.decision.step, entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
+        (AdoptionStep::AdoptAtRollout, vec![])
+    );
+    entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("no webhook");
+    entry.update_decision();
     assert_not_adopted(&entry, AdoptionStep::Configure, "set `maxmemory 96mb`");
 }
 
@@ -220,17 +230,17 @@ fn skips_opted_out_and_operator_managed_workloads() {
         let mut entry =
             plan(stateful_set(2), vec![server(0, 1), with_sample(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
         entry.subject.resource = Some("Redis shop/a".to_owned());
-        entry.decide();
+        entry.update_decision();
         assert_not_adopted(&entry, AdoptionStep::Configure, "Redis shop/a decides");
     }
 }
 
 #[test]
 fn a_workload_from_git_gets_the_line_for_its_repository() {
-    assert_eq!(plan(stateful_set(1), vec![server(0, 1)]).lines_for_repository(), [""; 0]);
+    assert_eq!(plan(stateful_set(1), vec![server(0, 1)]).list_manifest_edits_for_user(), [""; 0]);
     let mut tracked = stateful_set(1);
     tracked["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop"});
-    assert!(plan(tracked, vec![server(0, 1)]).lines_for_repository()[0].contains("maxmemory 96mb"));
+    assert!(plan(tracked, vec![server(0, 1)]).list_manifest_edits_for_user()[0].contains("maxmemory 96mb"));
 }
 
 #[test]
@@ -238,9 +248,9 @@ fn an_interrupted_run_is_finished_or_undone() {
     let before = plan(stateful_set(2), vec![server(0, 1), server(1, 1)]);
     let entry =
         after_apply(before, vec![with_sample(server(0, 1), |sample| sample.maxmemory = 96 * MIB), server(1, 1)]);
-    assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB)]);
-    assert_eq!(entry.list_to_unset(), [0]);
-    let again = entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH);
+    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(1, 96 * MIB)]);
+    assert_eq!(entry.list_server_indices_with_adopted_maxmemory(), [0]);
+    let again = entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH);
     assert_eq!((again.annotated, again.set.len()), (true, 2));
 }
 
@@ -249,9 +259,10 @@ fn undo_keeps_values_that_adopt_did_not_set() {
     let mut by_hand = stateful_set(2);
     by_hand["metadata"]["annotations"] = json!({ADOPT: "true"});
     let changed = with_sample(server(0, 1), |sample| sample.maxmemory = 90 * MIB);
-    let restarted = with_sample(server(1, 1), |sample| (sample.run, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
+    let restarted =
+        with_sample(server(1, 1), |sample| (sample.run_id, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
     let entry = after_apply(plan(by_hand, vec![server(0, 1), server(1, 1)]), vec![changed, restarted]);
-    assert!(entry.list_to_unset().is_empty());
+    assert!(entry.list_server_indices_with_adopted_maxmemory().is_empty());
     assert!(!entry.subject.measurement.unwrap().annotated);
 }
 
@@ -261,17 +272,20 @@ fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
         let grown = with_sample(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
         let entry = after_apply(plan(stateful_set(1), vec![server(0, 1)]), vec![grown]);
         assert_eq!(entry.decision.step, AdoptionStep::RaiseLimit);
-        assert!(entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
-        assert_eq!(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH).data["redis"], recorded * MIB);
+        assert!(entry.should_annotate() && entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now).is_empty());
+        assert_eq!(
+            entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH).data["redis"],
+            recorded * MIB
+        );
     }
 }
 
-fn evicting_server(data: u64, policy: &str) -> Server {
+fn evicting_server(data: u64, policy: &str) -> QueriedServer {
     with_sample(server(0, data), |sample| policy.clone_into(&mut sample.policy))
 }
 
-fn restarted(server: Server) -> Server {
-    with_sample(server, |sample| "new".clone_into(&mut sample.run))
+fn restarted(server: QueriedServer) -> QueriedServer {
+    with_sample(server, |sample| "new".clone_into(&mut sample.run_id))
 }
 
 #[test]
@@ -279,11 +293,11 @@ fn remembers_consent_only_for_the_allowed_eviction_policy() {
     let mut entry = plan(stateful_set(1), vec![evicting_server(1, "volatile-lru")]);
     assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes volatile-lru");
     entry.subject.allows_eviction = true;
-    entry.decide();
+    entry.update_decision();
     let mut entry = after_apply(entry, vec![restarted(evicting_server(1, "volatile-lru"))]);
     entry.subject.allows_eviction = false;
-    entry.decide();
-    assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)]);
+    entry.update_decision();
+    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(0, 96 * MIB)]);
     assert_not_adopted(
         &after_apply(entry, vec![evicting_server(1, "allkeys-lfu")]),
         AdoptionStep::NeedsConsent,
@@ -294,19 +308,21 @@ fn remembers_consent_only_for_the_allowed_eviction_policy() {
 #[test]
 fn a_policy_that_the_rollout_adds_needs_consent_too() {
     let mut entry = plan(stateful_set(1), vec![server(0, 1)]);
-    entry.subject.rollout.policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
-    entry.decide();
+    entry.subject.rollout.eviction_policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
+    entry.update_decision();
     assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes allkeys-lru");
 }
 
 #[test]
 fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
     let follow = |master_limit: Option<u64>, own_maxmemory: u64| {
-        let master =
-            plan(stateful_set_with("resources", json!({})), vec![Server { limit: master_limit, ..server(0, 1) }]);
+        let master = plan(
+            stateful_set_with("resources", json!({})),
+            vec![QueriedServer { limit: master_limit, ..server(0, 1) }],
+        );
         let replica = with_sample(server(1, 1), |sample| (sample.is_replica, sample.maxmemory) = (true, own_maxmemory));
         let mut entries = [master, plan(stateful_set(1), vec![replica])];
-        link_replicas(&mut entries);
+        link_replicas_to_running_masters(&mut entries);
         let [_, replica] = entries;
         replica
     };
@@ -317,7 +333,8 @@ fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
             "to 256Mi first: replica a-1",
         );
     }
-    let warns = |entry: &Entry| list_notes(entry, "").concat().contains("grows with its master");
+    let warns =
+        |entry: &WorkloadPlan| list_notes_on_later_effects(entry, "").concat().contains("grows with its master");
     let equal = follow(Some(128 * MIB), 0);
     assert!(equal.decision.step == AdoptionStep::AdoptNow && !warns(&equal));
     assert!(warns(&follow(None, 0)));
@@ -327,20 +344,34 @@ fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
 fn restores_the_lost_maxmemory_of_a_grown_server() {
     let adopted = || plan(stateful_set(1), vec![server(0, 1)]);
     let mut entry = after_apply(adopted(), vec![restarted(server(0, 82))]);
-    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::RaiseLimit, vec![(0, 96 * MIB)]));
-    entry.subject.measurement = Some(entry.to_record(Timing::AtRollout, Timestamp::UNIX_EPOCH));
-    entry.decide();
-    assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)], "a new measurement keeps the bound");
-    let shrunk = Server { limit: Some(120 * MIB), ..server(0, 82) };
+    assert_eq!(
+        (entry.decision.step, entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
+        (AdoptionStep::RaiseLimit, vec![(0, 96 * MIB)])
+    );
+    entry.subject.measurement = Some(entry.build_measurement_annotation(ApplyTiming::AtRollout, Timestamp::UNIX_EPOCH));
+    entry.update_decision();
+    assert_eq!(
+        entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now),
+        [(0, 96 * MIB)],
+        "a new measurement keeps the bound"
+    );
+    let shrunk = QueriedServer { limit: Some(120 * MIB), ..server(0, 82) };
     for server in [shrunk, evicting_server(82, "allkeys-lru")] {
-        assert!(after_apply(adopted(), vec![restarted(server)]).list_to_set(Timing::Now).is_empty());
+        assert!(
+            after_apply(adopted(), vec![restarted(server)])
+                .list_server_indices_with_new_maxmemory(ApplyTiming::Now)
+                .is_empty()
+        );
     }
 }
 
 #[test]
 fn a_value_that_outlives_a_restart_is_undone_only_if_the_manifest_is_known_to_lack_it() {
-    let back = with_sample(restarted(server(0, 1)), |sample| (sample.has_file, sample.maxmemory) = (true, 96 * MIB));
-    let undo = |set: Value| find_to_undo(&after_apply(plan(set, vec![server(0, 1)]), Vec::new()).subject, &back);
+    let back =
+        with_sample(restarted(server(0, 1)), |sample| (sample.has_config_file, sample.maxmemory) = (true, 96 * MIB));
+    let undo = |set: Value| {
+        find_maxmemory_record_to_undo(&after_apply(plan(set, vec![server(0, 1)]), Vec::new()).subject, &back)
+    };
     assert!(undo(stateful_set(1)).unwrap().is_some());
     assert!(
         undo(stateful_set_with("args", json!(["/unseen/redis.conf"]))).unwrap_err().reason.contains("CONFIG REWRITE")
@@ -349,11 +380,13 @@ fn a_value_that_outlives_a_restart_is_undone_only_if_the_manifest_is_known_to_la
 
 #[test]
 fn only_a_rewrite_that_may_have_succeeded_counts() {
-    let after_failover = |line: &str| Rewrites::read(&format!("cmdstat_slaveof:calls=1,usec=5\r\n{line}\r\n"));
+    let after_failover = |line: &str| {
+        ConfigRewriteEvidence::parse_commandstats(&format!("cmdstat_slaveof:calls=1,usec=5\r\n{line}\r\n"))
+    };
     assert_eq!(after_failover("cmdstat_config|rewrite:calls=3,rejected_calls=4,failed_calls=1").count, 2);
-    assert_eq!(after_failover("cmdstat_config|rewrite:calls=1,failed_calls=1"), Rewrites::default());
+    assert_eq!(after_failover("cmdstat_config|rewrite:calls=1,failed_calls=1"), ConfigRewriteEvidence::default());
     assert!(after_failover("cmdstat_config:calls=9").is_likely);
-    assert_eq!(Rewrites::read("cmdstat_config:calls=9"), Rewrites::default());
+    assert_eq!(ConfigRewriteEvidence::parse_commandstats("cmdstat_config:calls=9"), ConfigRewriteEvidence::default());
 }
 
 #[test]
@@ -371,8 +404,8 @@ fn never_activates_eviction_for_a_queue() {
         let mut entry =
             plan(stateful_set(1), vec![with_sample(server(0, 10), |sample| sample.policy = "allkeys-lru".to_owned())]);
         entry.subject.allows_eviction = true;
-        entry.subject.purpose = Some(KnownPurpose::declared(purpose, PurposeSource::Annotation));
-        entry.decide();
-        assert_eq!(entry.decision.step.fits(), is_adopted, "{}", entry.decision.message);
+        entry.subject.purpose = Some(KnownPurpose::from_declaration(purpose, PurposeSource::Annotation));
+        entry.update_decision();
+        assert_eq!(entry.decision.step.is_adoptable_or_adopted(), is_adopted, "{}", entry.decision.message);
     }
 }

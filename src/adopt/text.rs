@@ -6,21 +6,21 @@ use std::io;
 use anstyle::Style;
 
 use super::decide::AdoptionStep;
-use super::notes::{list_notes, note_on_undo};
-use super::plan::{Entry, Plan};
-use super::rollout::{Change, Outlook};
-use super::server::Server;
+use super::notes::{format_note_if_undo_leaves_maxmemory, list_notes_on_later_effects};
+use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::rollout::{MaxmemoryAfterRollout, RolloutValue};
+use super::server::QueriedServer;
 use crate::kubernetes::{Quantity, to_printable_line};
 use crate::report::{Page, ToText, format_count_with_noun};
 use crate::rules::maxmemory::size;
 
 const BOLD: Style = Style::new().bold();
 /// The most workloads that a closing note lists by name. For more, the note gives only their number.
-const MAX_NAMED: usize = 3;
+const MAX_WORKLOADS_NAMED_IN_NOTE: usize = 3;
 
-impl ToText for Plan {
+impl ToText for AdoptionPlan {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        let entries = self.in_order();
+        let entries = self.list_workloads_sorted_by_step();
         if entries.is_empty() {
             let none = if self.is_undo { "No workload has an adoption to undo." } else { "No Redis server was found." };
             return page.write_wrapped(none, 0);
@@ -28,25 +28,25 @@ impl ToText for Plan {
         let servers = entries.iter().flat_map(|entry| &entry.servers);
         let pod_name_width = servers.map(|server| server.pod.len()).max().unwrap_or(0);
         for entry in &entries {
-            self.write_entry(page, entry, pod_name_width)?;
+            self.write_workload_section(page, entry, pod_name_width)?;
         }
         if !self.is_undo {
             writeln!(page.out)?;
-            page.write_wrapped(&summarise(&entries), 0)?;
+            page.write_wrapped(&format_summary_line(&entries), 0)?;
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
             let entry_notes = if self.is_undo {
-                Vec::from_iter(note_on_undo(entry, &self.command))
+                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command))
             } else {
-                list_notes(entry, &self.command)
+                list_notes_on_later_effects(entry, &self.command)
             };
             for note in entry_notes {
-                notes.entry(note).or_default().push(entry.subject.name().to_string());
+                notes.entry(note).or_default().push(entry.subject.workload_ref().to_string());
             }
         }
         for (note, names) in notes {
-            let names = if names.len() > MAX_NAMED {
+            let names = if names.len() > MAX_WORKLOADS_NAMED_IN_NOTE {
                 format_count_with_noun(names.len(), "workload")
             } else {
                 names.join(", ")
@@ -58,9 +58,9 @@ impl ToText for Plan {
     }
 }
 
-impl Plan {
-    fn write_entry(&self, page: &mut Page<'_>, entry: &Entry, width: usize) -> io::Result<()> {
-        let name = to_printable_line(&entry.subject.name().to_string());
+impl AdoptionPlan {
+    fn write_workload_section(&self, page: &mut Page<'_>, entry: &WorkloadPlan, width: usize) -> io::Result<()> {
+        let name = to_printable_line(&entry.subject.workload_ref().to_string());
         let heading = format!("{BOLD}{name}{BOLD:#}: {}", to_printable_line(&entry.decision.message));
         if !self.is_undo && page.fits_terminal_width(&heading) {
             writeln!(page.out, "{heading}")?;
@@ -75,11 +75,11 @@ impl Plan {
                 page.out,
                 "  {:width$}  {}",
                 to_printable_line(&server.pod),
-                to_printable_line(&self.describe_server(entry, server))
+                to_printable_line(&self.format_server_memory_line(entry, server))
             )?;
         }
-        if !self.is_undo && entry.shows_effects() && !entry.subject.rollout.changes.is_empty() {
-            page.write_wrapped(&describe_rollout(entry), 2)?;
+        if !self.is_undo && entry.should_print_adoption_effects() && !entry.subject.rollout.changes.is_empty() {
+            page.write_wrapped(&format_values_written_at_rollout(entry), 2)?;
         }
         if !entry.changes.is_empty() {
             page.write_wrapped(&format!("done: {}", entry.changes.join("; ")), 2)?;
@@ -92,7 +92,7 @@ impl Plan {
         if self.is_undo {
             return Ok(());
         }
-        for line in entry.lines_for_repository() {
+        for line in entry.list_manifest_edits_for_user() {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
             page.write_wrapped(&format!("{place}: {line}"), 2)?;
@@ -100,9 +100,11 @@ impl Plan {
         Ok(())
     }
 
-    fn describe_server(&self, entry: &Entry, server: &Server) -> String {
-        let limit =
-            entry.subject.limit_of(server).map_or("none".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
+    fn format_server_memory_line(&self, entry: &WorkloadPlan, server: &QueriedServer) -> String {
+        let limit = entry
+            .subject
+            .effective_memory_limit(server)
+            .map_or("none".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
         let container = if entry.subject.workload.servers().count() > 1 {
             format!("  ({})", server.container)
         } else {
@@ -113,8 +115,8 @@ impl Plan {
         };
         let mut maxmemory =
             if sample.maxmemory == 0 { "none".to_owned() } else { size::format_redis_size(sample.maxmemory) };
-        match entry.planned(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
-            Some(bytes) if entry.may_bound(server) => {
+        match entry.planned_maxmemory(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
+            Some(bytes) if entry.may_set_maxmemory_on(server) => {
                 maxmemory = format!("{maxmemory} -> {}", size::format_redis_size(bytes));
             }
             Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::format_redis_size(bytes)),
@@ -129,7 +131,7 @@ impl Plan {
     }
 }
 
-fn summarise(entries: &[&Entry]) -> String {
+fn format_summary_line(entries: &[&WorkloadPlan]) -> String {
     let groups: [(&[AdoptionStep], &str); 8] = [
         (&[AdoptionStep::AdoptNow, AdoptionStep::AdoptAtRollout], "to adopt"),
         (&[AdoptionStep::RollOut], "adopted but not yet bounded"),
@@ -151,8 +153,8 @@ fn summarise(entries: &[&Entry]) -> String {
         entries.iter().any(|entry| entry.decision.step == AdoptionStep::AdoptNow && entry.failures.is_empty());
     let hint =
         if can_adopt_now { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
-    let shown = entries.iter().filter(|entry| entry.shows_effects());
-    let requests = match shown.map(|entry| entry.added_request()).fold(0, u64::saturating_add) {
+    let shown = entries.iter().filter(|entry| entry.should_print_adoption_effects());
+    let requests = match shown.map(|entry| entry.total_added_memory_request()).fold(0, u64::saturating_add) {
         0 => String::new(),
         bytes => {
             format!(
@@ -165,10 +167,10 @@ fn summarise(entries: &[&Entry]) -> String {
 }
 
 /// Returns one line of text that lists the values that the webhook writes at the next rollout.
-fn describe_rollout(entry: &Entry) -> String {
+fn format_values_written_at_rollout(entry: &WorkloadPlan) -> String {
     let rollout = &entry.subject.rollout;
     let mut values = Vec::new();
-    for Change { container, setting, value } in &rollout.changes {
+    for RolloutValue { container, setting, value } in &rollout.changes {
         let place = if entry.subject.workload.redis_containers().count() > 1 {
             format!(" ({container})")
         } else {
@@ -177,6 +179,6 @@ fn describe_rollout(entry: &Entry) -> String {
         let value = if value.is_empty() { "\"\"" } else { value };
         values.push(format!("{setting} {value}{place}"));
     }
-    let verb = if matches!(rollout.outlook, Outlook::Unknown(_)) { "may write" } else { "writes" };
+    let verb = if matches!(rollout.outlook, MaxmemoryAfterRollout::Unknown(_)) { "may write" } else { "writes" };
     format!("the next rollout {verb}: {}", values.join(", "))
 }

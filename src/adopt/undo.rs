@@ -6,13 +6,13 @@
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value};
 
-use super::plan::{Entry, Plan};
-use super::rollout::Outlook;
-use super::server::Server;
-use super::subject::Subject;
-use super::write::{WriteError, Writer};
+use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::rollout::MaxmemoryAfterRollout;
+use super::server::QueriedServer;
+use super::subject::AdoptionCandidate;
+use super::write::{ConfigWriteError, MaxmemoryWriter};
 use crate::cluster::{Annotator, ClusterReader};
-use crate::live::{AT_ONCE, Survey};
+use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
@@ -20,29 +20,29 @@ use crate::workload::Topology;
 
 /// A failed undo on one server, which keeps its maxmemory or may get it back at a restart.
 #[derive(Debug)]
-pub(super) struct Unfinished {
+pub(super) struct IncompleteUndo {
     pub(super) reason: String,
     /// The records of the server's maxmemory, which stay in the annotation so that the next `--undo` can retry.
     records: Vec<SetMaxmemory>,
 }
 
-impl Plan {
+impl AdoptionPlan {
     /// Turns this into a plan for `--undo`, which contains only the workloads that `--apply` has changed.
-    pub(crate) fn into_undo(mut self) -> Self {
+    pub(crate) fn into_undo_plan(mut self) -> Self {
         self.entries.retain(|entry| entry.subject.measurement.is_some());
         Self { is_undo: true, ..self }
     }
 
     /// Summarises the changes that [`AdoptionPlan::undo`] would make; `None` if there are none.
-    pub(crate) fn describe_undo(&self) -> Option<String> {
+    pub(crate) fn summarise_pending_undo(&self) -> Option<String> {
         let workloads = format_count_with_noun(self.entries.len(), "workload");
         let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
-        let files = if samples.any(|sample| sample.has_file) {
+        let files = if samples.any(|sample| sample.has_config_file) {
             ", with CONFIG REWRITE where a server has stored it"
         } else {
             ""
         };
-        match self.entries.iter().map(|entry| entry.list_to_unset().len()).sum() {
+        match self.entries.iter().map(|entry| entry.list_server_indices_with_adopted_maxmemory().len()).sum() {
             _ if self.entries.is_empty() => None,
             0 => Some(format!("Remove the annotations of {workloads}{files}")),
             servers => Some(format!(
@@ -53,30 +53,38 @@ impl Plan {
     }
 
     /// Undoes the adoption of each workload. `print_progress` is called with one line for each workload.
-    pub(crate) async fn undo(&mut self, survey: &Survey, reader: &ClusterReader, print_progress: &dyn Fn(&str)) {
+    pub(crate) async fn undo_adoptions(
+        &mut self,
+        survey: &ServerSurvey,
+        reader: &ClusterReader,
+        print_progress: &dyn Fn(&str),
+    ) {
         let annotator = &Annotator(reader.clone());
-        let work = stream::iter(&mut self.entries).for_each_concurrent(AT_ONCE, |entry| async move {
-            entry.undo(survey, annotator).await;
-            entry.report_progress(print_progress);
+        let work = stream::iter(&mut self.entries).for_each_concurrent(MAX_CONCURRENT_QUERIES, |entry| async move {
+            entry.undo_adoption(survey, annotator).await;
+            entry.print_done_or_failed(print_progress);
         });
         work.await;
     }
 }
 
-impl Entry {
+impl WorkloadPlan {
     /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
-    pub(super) fn list_to_unset(&self) -> Vec<usize> {
+    pub(super) fn list_server_indices_with_adopted_maxmemory(&self) -> Vec<usize> {
         let servers = self.servers.iter().enumerate();
-        servers.filter(|(_, server)| self.subject.find_set(server).is_some()).map(|(index, _)| index).collect()
+        servers
+            .filter(|(_, server)| self.subject.find_record_of_current_maxmemory(server).is_some())
+            .map(|(index, _)| index)
+            .collect()
     }
 
-    async fn undo(&mut self, survey: &Survey, annotator: &Annotator) {
+    async fn undo_adoption(&mut self, survey: &ServerSurvey, annotator: &Annotator) {
         let Some(mut measurement) = self.subject.measurement.clone() else { return };
         measurement.set.clear();
         measurement.earlier.clear();
         measurement.evicts.clear();
         for index in 0..self.servers.len() {
-            if let Err(Unfinished { reason, records }) = self.undo_server(survey, index).await {
+            if let Err(IncompleteUndo { reason, records }) = self.remove_adopted_maxmemory(survey, index).await {
                 self.failures.push(reason);
                 measurement.set.extend(records);
             }
@@ -98,24 +106,28 @@ impl Entry {
             }
             Err(error) => self.failures.push(format!("its annotations stay: {error}")),
         }
-        self.decide();
+        self.update_decision();
     }
 
-    async fn undo_server(&mut self, survey: &Survey, server_index: usize) -> Result<(), Unfinished> {
+    async fn remove_adopted_maxmemory(
+        &mut self,
+        survey: &ServerSurvey,
+        server_index: usize,
+    ) -> Result<(), IncompleteUndo> {
         let Some(server) = self.servers.get_mut(server_index) else { return Ok(()) };
-        let Some(record) = find_to_undo(&self.subject, server)? else { return Ok(()) };
+        let Some(record) = find_maxmemory_record_to_undo(&self.subject, server)? else { return Ok(()) };
         let pod = server.pod.clone();
-        let to_unfinished = |error: WriteError| Unfinished {
+        let to_unfinished = |error: ConfigWriteError| IncompleteUndo {
             reason: format!("{pod} keeps its maxmemory: {error}"),
             records: vec![record.clone()],
         };
-        let mut writer = Writer::open(survey, server).await.map_err(to_unfinished)?;
+        let mut writer = MaxmemoryWriter::connect_if_server_unchanged(survey, server).await.map_err(to_unfinished)?;
         if writer.sample.maxmemory > 0 {
-            writer.unbound().await.map_err(to_unfinished)?;
+            writer.remove_maxmemory().await.map_err(to_unfinished)?;
             server.sample = Ok(writer.sample.clone());
             self.changes.push(format!("removed the maxmemory of {pod}"));
         }
-        if writer.sample.has_file && clear_file(&mut writer, record).await? {
+        if writer.sample.has_config_file && rewrite_config_file_if_it_has_maxmemory(&mut writer, record).await? {
             self.changes.push(format!("ran CONFIG REWRITE on {pod}"));
         }
         Ok(())
@@ -124,8 +136,11 @@ impl Entry {
 
 /// Finds the record of a maxmemory that `adopt` set, and that the server still runs with or may have in its
 /// configuration file. Fails if that can't be determined.
-pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<SetMaxmemory>, Unfinished> {
-    let records: Vec<SetMaxmemory> = subject.records_of(server).cloned().collect();
+pub(super) fn find_maxmemory_record_to_undo(
+    subject: &AdoptionCandidate,
+    server: &QueriedServer,
+) -> Result<Option<SetMaxmemory>, IncompleteUndo> {
+    let records: Vec<SetMaxmemory> = subject.list_maxmemory_records(server).cloned().collect();
     // A stopped container has lost its runtime maxmemory, unless a Sentinel failover saved it to the configuration
     // file.
     if records.is_empty() || (server.restarts.is_down && subject.workload.topology == Topology::Standalone) {
@@ -135,23 +150,25 @@ pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<
     let sample = match &server.sample {
         Ok(sample) => sample,
         Err(requirement) => {
-            return Err(Unfinished {
+            return Err(IncompleteUndo {
                 reason: format!("{pod} may keep its maxmemory: it requires {requirement}"),
                 records,
             });
         }
     };
-    if let Some(record) = subject.find_set(server) {
+    if let Some(record) = subject.find_record_of_current_maxmemory(server) {
         return Ok(Some(record.clone()));
     }
-    if !sample.has_file {
+    if !sample.has_config_file {
         return Ok(None);
     }
     if sample.maxmemory == 0 {
         // An earlier undo may have reset the runtime value, and then failed to rewrite the configuration file.
-        return Ok(records.into_iter().find(|record| record.run == sample.run));
+        return Ok(records.into_iter().find(|record| record.run == sample.run_id));
     }
-    if subject.rollout.outlook == Outlook::Configured || records.iter().all(|record| record.bytes != sample.maxmemory) {
+    if subject.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
+        || records.iter().all(|record| record.bytes != sample.maxmemory)
+    {
         return Ok(None);
     }
     let reason = format!(
@@ -159,15 +176,18 @@ pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<
          annotation {MEASURED_ANNOTATION}; otherwise run CONFIG SET maxmemory 0 and CONFIG REWRITE",
         size::format_redis_size(sample.maxmemory)
     );
-    Err(Unfinished { reason, records })
+    Err(IncompleteUndo { reason, records })
 }
 
 /// Runs `CONFIG REWRITE` if the removed maxmemory may still be in the server's configuration file. Returns true if the
 /// file was rewritten.
-async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, Unfinished> {
-    let has_come_back = record.run != writer.sample.run;
-    let run = writer.sample.run.clone();
-    let to_unfinished = |error: WriteError, count: u64| Unfinished {
+async fn rewrite_config_file_if_it_has_maxmemory(
+    writer: &mut MaxmemoryWriter,
+    record: SetMaxmemory,
+) -> Result<bool, IncompleteUndo> {
+    let has_come_back = record.run != writer.sample.run_id;
+    let run = writer.sample.run_id.clone();
+    let to_unfinished = |error: ConfigWriteError, count: u64| IncompleteUndo {
         reason: format!(
             "{} may get maxmemory {} back from its configuration file at a restart: {error}. Run CONFIG REWRITE on it, then undo again",
             record.pod,
@@ -177,7 +197,7 @@ async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, U
     };
     // If the rewrite count can't be read, `u64::MAX` is recorded, so that no later count passes as a rewrite by the
     // user.
-    let rewrites = writer.find_rewrites().await.map_err(|error| to_unfinished(error, u64::MAX))?;
+    let rewrites = writer.query_config_rewrites().await.map_err(|error| to_unfinished(error, u64::MAX))?;
     let is_stored = match record.rewrites {
         _ if has_come_back => true,
         Some(at_last_undo) => rewrites.count <= at_last_undo,
@@ -186,10 +206,10 @@ async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, U
     if !is_stored {
         return Ok(false);
     }
-    match writer.rewrite().await {
+    match writer.send_config_rewrite().await {
         Ok(()) => Ok(true),
         // If the file is read-only, a Sentinel failover can't have saved the maxmemory to it either.
-        Err(WriteError::ReadOnlyFile) if rewrites.count == 0 => Ok(false),
+        Err(ConfigWriteError::ReadOnlyFile) if rewrites.count == 0 => Ok(false),
         Err(error) => Err(to_unfinished(error, rewrites.count)),
     }
 }

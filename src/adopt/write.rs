@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::io::AsyncWriteExt as _;
 
-use super::server::{Sample, Server};
-use crate::live::{OpenServer, Refusal, Reply, Survey, read_reply, within};
+use super::server::{QueriedServer, ServerInfo};
+use crate::live::{OpenServer, QueryError, Reply, ServerSurvey, read_reply, run_with_timeout};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// A command that a [`MaxmemoryWriter`] can send. No variant takes a directive's name, so only maxmemory can be set.
@@ -21,15 +21,15 @@ enum WriteCommand {
 
 /// The free memory that a new maxmemory must leave above the server's data.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Room {
-    ToGrow,
+pub(super) enum RequiredHeadroom {
+    ForGrowth,
     /// The data only has to fit. This is enough for a server that had the same maxmemory before.
-    ForData,
+    OnlyCurrentData,
 }
 
 /// The evidence in `INFO commandstats` that a server has rewritten its configuration file since it started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Rewrites {
+pub(super) struct ConfigRewriteEvidence {
     /// The number of successful `CONFIG REWRITE` calls. Servers before Redis 7.0 don't count them.
     pub(super) count: u64,
     /// True if a server before Redis 7.0 has received `REPLICAOF`, which Sentinel sends together with `CONFIG REWRITE`.
@@ -37,18 +37,18 @@ pub(super) struct Rewrites {
 }
 
 /// A connection for changing the maxmemory of a server that the adoption plan has measured.
-pub(super) struct Writer {
+pub(super) struct MaxmemoryWriter {
     open: OpenServer,
     timeout: Option<Duration>,
     /// The server's `INFO` values, read when this connection was opened.
-    pub(super) sample: Sample,
+    pub(super) sample: ServerInfo,
 }
 
 /// The reason why the maxmemory of a server could not be changed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum WriteError {
-    #[error("it requires {}", .0.requirement("the server"))]
-    Refused(Refusal),
+pub(super) enum ConfigWriteError {
+    #[error("it requires {}", .0.describe_missing_input("the server"))]
+    Refused(QueryError),
     #[error("it has restarted, or its maxmemory or eviction policy has changed, since it was measured")]
     Changed,
     #[error("its data has grown to {}", size::format_mb_rounded_up(*.0))]
@@ -59,20 +59,23 @@ pub(super) enum WriteError {
     ReadOnlyFile,
 }
 
-impl WriteError {
+impl ConfigWriteError {
     /// Returns true if the server may have applied the new value despite the error, for example if the reply was lost.
-    pub(super) fn may_have_written(&self) -> bool {
-        matches!(self, Self::Refused(_) | Self::NotKept) && !self.is_refusal_of_config()
+    pub(super) fn may_have_changed_maxmemory(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::NotKept) && !self.is_config_command_refused()
     }
 
     /// Returns true if the server only refused the `CONFIG` command, so that its measurement is still valid.
-    pub(super) fn is_refusal_of_config(&self) -> bool {
-        matches!(self, Self::Refused(Refusal::NotPermitted(_) | Refusal::UnknownCommand(_) | Refusal::Refused(_)))
+    pub(super) fn is_config_command_refused(&self) -> bool {
+        matches!(
+            self,
+            Self::Refused(QueryError::NotPermitted(_) | QueryError::UnknownCommand(_) | QueryError::CommandFailed(_))
+        )
     }
 }
 
 impl WriteCommand {
-    fn name(self) -> &'static str {
+    fn redis_command_name(self) -> &'static str {
         match self {
             Self::SetMaxmemory(_) => "CONFIG SET",
             Self::GetMaxmemory => "CONFIG GET",
@@ -81,8 +84,8 @@ impl WriteCommand {
         }
     }
 
-    fn to_wire(self) -> String {
-        let mut arguments: Vec<String> = self.name().split(' ').map(str::to_owned).collect();
+    fn encode_as_resp(self) -> String {
+        let mut arguments: Vec<String> = self.redis_command_name().split(' ').map(str::to_owned).collect();
         match self {
             Self::SetMaxmemory(bytes) => arguments.extend([MAXMEMORY.to_owned(), bytes.to_string()]),
             Self::GetMaxmemory => arguments.push(MAXMEMORY.to_owned()),
@@ -93,9 +96,9 @@ impl WriteCommand {
     }
 }
 
-impl Rewrites {
+impl ConfigRewriteEvidence {
     /// Parses the lines of `INFO commandstats`, such as `cmdstat_config|rewrite:calls=2,usec=9,failed_calls=1`.
-    pub(super) fn read(commandstats: &str) -> Self {
+    pub(super) fn parse_commandstats(commandstats: &str) -> Self {
         let successes = |command: &str| {
             let prefix = format!("cmdstat_{command}:");
             let fields = commandstats.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap_or_default();
@@ -110,77 +113,87 @@ impl Rewrites {
     }
 }
 
-impl Writer {
+impl MaxmemoryWriter {
     /// Connects to the server. Fails if it has restarted, or changed its maxmemory or eviction policy, since it was
     /// measured.
-    pub(super) async fn open(survey: &Survey, server: &Server) -> Result<Self, WriteError> {
-        let open = survey.open(&server.contact).await.map_err(WriteError::Refused)?;
-        match (Sample::read(&open.answers), &server.sample) {
+    pub(super) async fn connect_if_server_unchanged(
+        survey: &ServerSurvey,
+        server: &QueriedServer,
+    ) -> Result<Self, ConfigWriteError> {
+        let open = survey.open_authenticated_connection(&server.contact).await.map_err(ConfigWriteError::Refused)?;
+        match (ServerInfo::from_info_reply(&open.answers), &server.sample) {
             (Some(sample), Ok(before))
-                if sample.run == before.run
+                if sample.run_id == before.run_id
                     && sample.maxmemory == before.maxmemory
                     && sample.policy == before.policy =>
             {
-                Ok(Self { open, timeout: survey.asker.access.timeout, sample })
+                Ok(Self { open, timeout: survey.querier.settings.timeout, sample })
             }
-            _ => Err(WriteError::Changed),
+            _ => Err(ConfigWriteError::Changed),
         }
     }
 
     /// Sets maxmemory if the server's data still fits with the required headroom.
-    pub(super) async fn bound(&mut self, maxmemory: u64, headroom: Room) -> Result<(), WriteError> {
+    pub(super) async fn set_maxmemory_if_data_fits(
+        &mut self,
+        maxmemory: u64,
+        headroom: RequiredHeadroom,
+    ) -> Result<(), ConfigWriteError> {
         let needed = match headroom {
-            Room::ToGrow => self.sample.lowest_maxmemory(),
-            Room::ForData => self.sample.data,
+            RequiredHeadroom::ForGrowth => self.sample.lowest_maxmemory_with_headroom(),
+            RequiredHeadroom::OnlyCurrentData => self.sample.data,
         };
         if needed > maxmemory {
-            return Err(WriteError::Outgrown(self.sample.data));
+            return Err(ConfigWriteError::Outgrown(self.sample.data));
         }
-        self.set(maxmemory).await
+        self.set_and_verify_maxmemory(maxmemory).await
     }
 
     /// Removes the server's maxmemory by setting it to 0.
-    pub(super) async fn unbound(&mut self) -> Result<(), WriteError> {
-        self.set(0).await
+    pub(super) async fn remove_maxmemory(&mut self) -> Result<(), ConfigWriteError> {
+        self.set_and_verify_maxmemory(0).await
     }
 
-    pub(super) async fn find_rewrites(&mut self) -> Result<Rewrites, WriteError> {
-        let reply = self.send(WriteCommand::CommandStatistics).await?;
-        Ok(Rewrites::read(reply.text().unwrap_or_default()))
+    pub(super) async fn query_config_rewrites(&mut self) -> Result<ConfigRewriteEvidence, ConfigWriteError> {
+        let reply = self.send_command(WriteCommand::CommandStatistics).await?;
+        Ok(ConfigRewriteEvidence::parse_commandstats(reply.as_text().unwrap_or_default()))
     }
 
     /// Sends `CONFIG REWRITE`, which saves all runtime settings to the server's configuration file.
-    pub(super) async fn rewrite(&mut self) -> Result<(), WriteError> {
-        self.send(WriteCommand::Rewrite).await.map(drop)
+    pub(super) async fn send_config_rewrite(&mut self) -> Result<(), ConfigWriteError> {
+        self.send_command(WriteCommand::Rewrite).await.map(drop)
     }
 
-    async fn set(&mut self, bytes: u64) -> Result<(), WriteError> {
-        self.send(WriteCommand::SetMaxmemory(bytes)).await?;
-        let reply = self.send(WriteCommand::GetMaxmemory).await?;
-        if reply.get(MAXMEMORY).and_then(Reply::text).and_then(size::parse_redis_size) != Some(bytes) {
-            return Err(WriteError::NotKept);
+    async fn set_and_verify_maxmemory(&mut self, bytes: u64) -> Result<(), ConfigWriteError> {
+        self.send_command(WriteCommand::SetMaxmemory(bytes)).await?;
+        let reply = self.send_command(WriteCommand::GetMaxmemory).await?;
+        if reply.find_value_by_name(MAXMEMORY).and_then(Reply::as_text).and_then(size::parse_redis_size) != Some(bytes)
+        {
+            return Err(ConfigWriteError::NotKept);
         }
         self.sample.maxmemory = bytes;
         Ok(())
     }
 
-    async fn send(&mut self, command: WriteCommand) -> Result<Reply, WriteError> {
+    async fn send_command(&mut self, command: WriteCommand) -> Result<Reply, ConfigWriteError> {
         let stream = &mut self.open.stream;
         let exchange = async {
-            stream.write_all(command.to_wire().as_bytes()).await?;
+            stream.write_all(command.encode_as_resp().as_bytes()).await?;
             stream.flush().await?;
             read_reply(stream).await
         };
-        match within(self.timeout, exchange).await.map_err(WriteError::Refused)? {
-            Reply::Error(error) if is_read_only_file(&error) => Err(WriteError::ReadOnlyFile),
-            Reply::Error(error) => Err(WriteError::Refused(Refusal::of_error(&error, command.name(), true))),
+        match run_with_timeout(self.timeout, exchange).await.map_err(ConfigWriteError::Refused)? {
+            Reply::Error(error) if is_unwritable_config_file_error(&error) => Err(ConfigWriteError::ReadOnlyFile),
+            Reply::Error(error) => {
+                Err(ConfigWriteError::Refused(QueryError::from_error_reply(&error, command.redis_command_name(), true)))
+            }
             reply => Ok(reply),
         }
     }
 }
 
 /// Returns true if `CONFIG REWRITE` failed because the file is a mounted ConfigMap, or belongs to another user.
-fn is_read_only_file(error_reply: &str) -> bool {
+fn is_unwritable_config_file_error(error_reply: &str) -> bool {
     let Some(cause) = error_reply.strip_prefix("ERR Rewriting config file") else { return false };
     ["Read-only file system", "Permission denied", "busy"].iter().any(|phrase| cause.contains(phrase))
 }

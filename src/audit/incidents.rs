@@ -33,7 +33,7 @@ pub(crate) fn read_workload_histories(
     evidence: &OutageEvidence,
     now: Option<Timestamp>,
 ) -> Vec<WorkloadHistory> {
-    let shrunk = workloads.iter().filter(|workload| workload.standing == OwnerRelation::ShrunkPod);
+    let shrunk = workloads.iter().filter(|workload| workload.owner_relation == OwnerRelation::ShrunkPod);
     let shrunk: HashSet<&ObjectRef> = shrunk.map(|workload| &workload.workload.object).collect();
     let mut histories = Vec::with_capacity(workloads.len());
     for workload in workloads {
@@ -53,7 +53,7 @@ pub(crate) fn read_workload_histories(
         incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
         histories.push(WorkloadHistory {
             incidents,
-            adoption: read_adoption_state(workload.resource(), &workload_pods),
+            adoption: read_adoption_state(workload.written_object(), &workload_pods),
             verdict: None,
         });
     }
@@ -102,7 +102,7 @@ fn read_adoption_state(resource: &Value, pods: &[&PodState]) -> AdoptionState {
 }
 
 fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String) -> Incident {
-    let component = workload.made_name();
+    let component = workload.operator_generated_name();
     Incident::new(workload.name().clone(), component, kind, message)
 }
 
@@ -316,7 +316,7 @@ fn find_older_revision_incident(
     active_pods: &[&PodState],
 ) -> Option<Incident> {
     // The status is read from the stored workload, which for an operator's resource is the component.
-    let stored = workload.manifests().object(&workload.workload.object).found()?;
+    let stored = workload.inventory_without_operator_objects().object(&workload.workload.object).found()?;
     let outdated = pods.count_pods_with_old_template(stored);
     if outdated == 0 {
         return None;
@@ -325,7 +325,10 @@ fn find_older_revision_incident(
     // The Pods of an operator's resource are not checked for a maxmemory, since the operator may set it at run time.
     if workload.component().is_none() && !workload.workload.servers().any(has_no_maxmemory) {
         for pod in active_pods.iter().filter(|pod| pod.missed_plan.is_none()) {
-            let model = pod.object.as_ref().and_then(|object| Workload::read(object, workload.manifests()));
+            let model = pod
+                .object
+                .as_ref()
+                .and_then(|object| Workload::read(object, workload.inventory_without_operator_objects()));
             if model.is_some_and(|model| model.servers().any(has_no_maxmemory)) {
                 unbounded.push(pod.name.name.clone());
             }

@@ -44,7 +44,7 @@ pub(crate) async fn read_webhook_settings(
 
 /// Reads the webhook's settings from its Deployment in a cluster dump.
 pub(crate) fn find_webhook_settings_in_dump(dump: &ManifestSet) -> Option<InstalledWebhookSettings> {
-    let name = InstalledWebhookSettings::find_webhook_deployment(dump.of_kind(Kind::MUTATING_WEBHOOKS.name))?;
+    let name = InstalledWebhookSettings::find_webhook_deployment(dump.objects_of_kind(Kind::MUTATING_WEBHOOKS.name))?;
     let deployments = dump.answer(&Lookup::Object(name)).found()?;
     InstalledWebhookSettings::read_from_deployment(deployments.first()?)
 }

@@ -6,11 +6,11 @@ use serde_json::Value;
 use super::choice::list_config_map_names_in_spec;
 use super::outages::is_within_grace_period;
 use super::pods::PodState;
-use crate::diagnosis::{Action, Cure};
+use crate::diagnosis::{RecoveryCommand, RecoveryStep};
 use crate::kubernetes::json;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
-use crate::operators::operator_of;
+use crate::operators::find_operator_of_resource;
 use crate::report::{Incident, IncidentKind};
 use crate::rules::OutageCause;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -55,7 +55,12 @@ pub(super) fn add_missing_maxmemory_incident(
         fault: Some(OutageCause::LateMaxmemory),
         explanation: Some(gap.to_owned()),
         recovery: advise_setting_maxmemory(workload, &late_pods),
-        ..Incident::new(workload.name().clone(), workload.made_name(), IncidentKind::WithoutMaxmemory, message)
+        ..Incident::new(
+            workload.name().clone(),
+            workload.operator_generated_name(),
+            IncidentKind::WithoutMaxmemory,
+            message,
+        )
     });
 }
 
@@ -75,16 +80,20 @@ fn running_server_has_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> 
 
 /// Returns the operator's explanation of why a server starts without maxmemory; `None` if a ConfigMap sets one.
 fn explain_missing_maxmemory_at_start(workload: &ManifestWorkload) -> Option<&'static str> {
-    let operator = operator_of(workload.name())?;
-    let resource = workload.resource();
+    let operator = find_operator_of_resource(workload.name())?;
+    let resource = workload.written_object();
     for name in list_config_map_names_in_spec(resource) {
-        let config_map = workload.manifests().config_map(&workload.name().namespace, name).found();
+        let config_map =
+            workload.inventory_without_operator_objects().config_map(&workload.name().namespace, name).found();
         if config_map.is_some_and(sets_maxmemory) {
             return None;
         }
     }
-    let fields = operator.directive_fields(resource, &workload.made_name()?, MAXMEMORY);
-    operator.gap_at_start(resource, fields.iter().find(|field| field.get(resource).is_some())?)
+    let fields = operator.list_fields_for_directive(resource, &workload.operator_generated_name()?, MAXMEMORY);
+    operator.explain_missing_maxmemory_after_restart(
+        resource,
+        fields.iter().find(|field| field.read_effective_value(resource).is_some())?,
+    )
 }
 
 fn sets_maxmemory(config_map: &Value) -> bool {
@@ -96,16 +105,17 @@ fn sets_maxmemory(config_map: &Value) -> bool {
         .any(|line| line.split_whitespace().next() == Some(MAXMEMORY))
 }
 
-fn advise_setting_maxmemory(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<Cure> {
+fn advise_setting_maxmemory(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<RecoveryStep> {
     let model = &workload.workload;
     let amount = size::format_redis_size(model.servers().next()?.config.as_ref()?.maxmemory.value()?.value);
-    let stored = workload.manifests().object(&model.object).found().unwrap_or(workload.object());
+    let stored =
+        workload.inventory_without_operator_objects().object(&model.object).found().unwrap_or(workload.object());
     let query = WorkloadQuery::new(model, workload.object(), workload.inventory());
     let mut actions = Vec::new();
     for pod in late_pods {
-        let target = query.find_server_in(&pod.name, json::at(stored, "/spec/template")?)?;
-        actions.push(Action::send(&target, &["CONFIG", "SET", MAXMEMORY, &amount]));
+        let target = query.build_cli_target_for_pod(&pod.name, json::at(stored, "/spec/template")?)?;
+        actions.push(RecoveryCommand::redis_command(&target, &["CONFIG", "SET", MAXMEMORY, &amount]));
     }
-    let cure = Cure::new(format!("set maxmemory {amount} yourself"), actions);
-    Some(cure.losing("data above that amount is evicted, or stops writes"))
+    let cure = RecoveryStep::new(format!("set maxmemory {amount} yourself"), actions);
+    Some(cure.with_data_loss_warning("data above that amount is evicted, or stops writes"))
 }

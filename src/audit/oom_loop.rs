@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::pods::PodState;
-use crate::diagnosis::{Action, Cure, has_data_in_pod};
+use crate::diagnosis::{RecoveryCommand, RecoveryStep, persists_data_on_ephemeral_volume};
 use crate::kubernetes::{ObjectRef, json, text_at};
 use crate::manifests::ManifestWorkload;
 use crate::rules::has_no_maxmemory;
@@ -22,12 +22,12 @@ pub(super) fn advise_more_memory(
     workload: &ManifestWorkload,
     container_name: &str,
     pods: &[OomLoopingPod],
-) -> Option<Cure> {
-    let describe = vec![Action::kubectl("describe", &pods.first()?.pod.name, &[])];
+) -> Option<RecoveryStep> {
+    let describe = vec![RecoveryCommand::kubectl_command("describe", &pods.first()?.pod.name, &[])];
     let container = workload.workload.containers.iter().find(|container| container.name == container_name);
     let limited = container.and_then(|container| Some((container, container.memory.limit_bytes()?)));
     let Some((container, limit)) = limited else {
-        return Some(Cure::new("give it the memory that its data needs", describe));
+        return Some(RecoveryStep::new("give it the memory that its data needs", describe));
     };
     let killed_at_limit = pods.iter().map(|looping| looping.limit.unwrap_or(limit)).max()?;
     let then = if has_no_maxmemory(container) { ", then give it a maxmemory" } else { "" };
@@ -41,17 +41,23 @@ pub(super) fn advise_more_memory(
     } else {
         format!("raise its memory limit of {} until it starts{then}", size::format_mi_rounded_up(killed_at_limit))
     };
-    if has_data_in_pod(container) || workload.workload.servers().any(has_data_in_pod) {
-        return Some(Cure::without_command(advice).losing("its files end with the Pod"));
+    if persists_data_on_ephemeral_volume(container)
+        || workload.workload.servers().any(persists_data_on_ephemeral_volume)
+    {
+        return Some(RecoveryStep::without_command(advice).with_data_loss_warning("its files end with the Pod"));
     }
     if object.api_version != "apps/v1" || (is_deployment && killed_at_limit < limit) {
-        return Some(Cure::new(advice, describe));
+        return Some(RecoveryStep::new(advice, describe));
     }
     let mut actions = Vec::new();
     if killed_at_limit >= limit {
         let doubled = size::format_mi_rounded_up(killed_at_limit.saturating_mul(2));
         let [limits, requests] = ["limits", "requests"].map(|field| format!("--{field}=memory={doubled}"));
-        actions.push(Action::kubectl("set resources", object, &["-c", container_name, &limits, &requests]));
+        actions.push(RecoveryCommand::kubectl_command(
+            "set resources",
+            object,
+            &["-c", container_name, &limits, &requests],
+        ));
     }
     // Controllers other than a Deployment wait for an unready Pod, or replace no Pod at all, so the Pods must be
     // deleted.
@@ -61,16 +67,20 @@ pub(super) fn advise_more_memory(
             actions.push(patch);
         }
         for looping in pods {
-            actions.push(Action::kubectl("delete", &looping.pod.name, &["--ignore-not-found"]));
+            actions.push(RecoveryCommand::kubectl_command("delete", &looping.pod.name, &["--ignore-not-found"]));
         }
     }
-    Some(Cure::new(advice, actions))
+    Some(RecoveryStep::new(advice, actions))
 }
 
 /// Returns the `kubectl patch` that lowers a StatefulSet's partition, so that `pods` are recreated from the newest
 /// template. Ordinals below the partition get the old template. Without the field `rollingUpdate`, the number of other
 /// old Pods acts as the partition.
-fn build_patch_to_lower_partition(object: &ObjectRef, stored: &Value, pods: &[OomLoopingPod]) -> Option<Action> {
+fn build_patch_to_lower_partition(
+    object: &ObjectRef,
+    stored: &Value,
+    pods: &[OomLoopingPod],
+) -> Option<RecoveryCommand> {
     if object.kind != "StatefulSet" || text_at(stored, "/spec/updateStrategy/type") != "RollingUpdate" {
         return None;
     }
@@ -81,5 +91,5 @@ fn build_patch_to_lower_partition(object: &ObjectRef, stored: &Value, pods: &[Oo
         None => (stored["spec"]["replicas"].as_u64()? > 1).then_some(0)?,
     };
     let patch = json!({"spec": {"updateStrategy": {"rollingUpdate": {"partition": partition}}}});
-    Some(Action::kubectl("patch", object, &["-p", &patch.to_string()]))
+    Some(RecoveryCommand::kubectl_command("patch", object, &["-p", &patch.to_string()]))
 }

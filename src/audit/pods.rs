@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::quote::truncate_before_secrets;
 use crate::cluster::item_of_list;
-use crate::diagnosis::LastWords;
+use crate::diagnosis::KnownFailureMessage;
 use crate::engine::MissedPlan;
 use crate::kubernetes::{
     Kind, ObjectRef, Quantity, array_at, find_controller_owner, has_redis_or_dragonfly_keyword, is_being_deleted, json,
@@ -84,7 +84,7 @@ pub(super) struct ContainerExit {
     /// The number of seconds for which the container ran.
     pub(super) seconds: Option<i64>,
     /// The known Redis error that the container's termination message contains, if any.
-    pub(super) fatal_message: Option<&'static LastWords>,
+    pub(super) fatal_message: Option<&'static KnownFailureMessage>,
 }
 
 impl RedisPodIndex {
@@ -240,7 +240,7 @@ impl ContainerExit {
             is_oom_kill: text_at(terminated, "/reason") == "OOMKilled",
             time,
             seconds: start.zip(time).map(|(start, end)| end.as_second() - start.as_second()),
-            fatal_message: LastWords::find(text_at(terminated, "/message")),
+            fatal_message: KnownFailureMessage::find_in_log(text_at(terminated, "/message")),
         }
     }
 }

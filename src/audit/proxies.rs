@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::outages::is_within_grace_period;
 use super::pods::PodState;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
-use crate::diagnosis::{Action, Cure, Diagnosis, FrontProxy};
+use crate::diagnosis::{Diagnosis, FrontProxy, RecoveryCommand, RecoveryStep};
 use crate::kubernetes::{Kind, Quantity, array_at, is_being_deleted, scalar_to_string, text_at};
 use crate::rules::OutageCause;
 use crate::rules::maxmemory::size;
@@ -29,7 +29,7 @@ pub(super) fn diagnose_proxies(proxies: &[FrontProxy], pods: &[&Value], now: Tim
     let down: Vec<Diagnosis> =
         proxies.iter().filter_map(|proxy| diagnose_proxy_without_ready_pod(proxy, pods, now)).collect();
     let has_other = down.len() < proxies.len();
-    Some(down.into_iter().next()?.degraded_if(has_other))
+    Some(down.into_iter().next()?.soften_to_degraded_if(has_other))
 }
 
 fn diagnose_proxy_without_ready_pod(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
@@ -47,7 +47,10 @@ fn diagnose_proxy_without_ready_pod(proxy: &FrontProxy, pods: &[&Value], now: Ti
     }
     let (pod, state) = failing?;
     let message = format!("its proxy {} has no ready Pod", proxy.object);
-    Some(Diagnosis::outage(OutageCause::ProxyDown, message).cured_by(advise_on_failing_proxy(proxy, pod, &state)))
+    Some(
+        Diagnosis::outage(OutageCause::ProxyDown, message)
+            .with_recovery_step(advise_on_failing_proxy(proxy, pod, &state)),
+    )
 }
 
 fn pod_belongs_to_proxy(pod: &Value, proxy: &FrontProxy) -> bool {
@@ -56,9 +59,12 @@ fn pod_belongs_to_proxy(pod: &Value, proxy: &FrontProxy) -> bool {
         && proxy.pod_labels.iter().all(|(key, value)| pod["metadata"]["labels"].get(key) == Some(value))
 }
 
-fn advise_on_failing_proxy(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
+fn advise_on_failing_proxy(proxy: &FrontProxy, pod: &Value, state: &PodState) -> RecoveryStep {
     let Some(crashed) = state.failing_containers.iter().find(|container| container.last_exit.is_some()) else {
-        return Cure::new("read the events of the proxy's Pod", vec![Action::kubectl("describe", &state.name, &[])]);
+        return RecoveryStep::new(
+            "read the events of the proxy's Pod",
+            vec![RecoveryCommand::kubectl_command("describe", &state.name, &[])],
+        );
     };
     let container =
         array_at(pod, "/spec/containers").iter().find(|container| text_at(container, "/name") == crashed.name);
@@ -71,11 +77,14 @@ fn advise_on_failing_proxy(proxy: &FrontProxy, pod: &Value, state: &PodState) ->
     {
         let memory = format!("memory={}", size::format_mi_rounded_up(limit.saturating_mul(2)));
         let arguments = ["-c", &crashed.name, "--limits", &memory, "--requests", &memory];
-        let raise = Action::kubectl("set resources", &proxy.object, &arguments);
-        let delete = Action::kubectl("delete", &state.name, &["--ignore-not-found"]);
-        return Cure::new("the proxy was OOMKilled, so double its memory limit", vec![raise, delete]);
+        let raise = RecoveryCommand::kubectl_command("set resources", &proxy.object, &arguments);
+        let delete = RecoveryCommand::kubectl_command("delete", &state.name, &["--ignore-not-found"]);
+        return RecoveryStep::new("the proxy was OOMKilled, so double its memory limit", vec![raise, delete]);
     }
     let advice =
         if was_oom_killed { "the proxy was OOMKilled, so lower its connection limit" } else { "read the proxy's log" };
-    Cure::new(advice, vec![Action::kubectl("logs", &state.name, &["-c", &crashed.name, "--previous"])])
+    RecoveryStep::new(
+        advice,
+        vec![RecoveryCommand::kubectl_command("logs", &state.name, &["-c", &crashed.name, "--previous"])],
+    )
 }

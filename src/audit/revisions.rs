@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::pods::read_time;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
-use crate::diagnosis::Revision;
+use crate::diagnosis::PreviousRevision;
 use crate::kubernetes::{Kind, ObjectRef, find_controller_owner, string_in_map};
 
 /// A failure that begins within this many seconds of a rollout is attributed to the rollout.
@@ -31,7 +31,7 @@ pub(super) fn find_previous_revision<'a>(
     revisions: impl Iterator<Item = &'a Value>,
     workload: &ObjectRef,
     failing_since: Option<Timestamp>,
-) -> Option<Revision> {
+) -> Option<PreviousRevision> {
     let mut own: Vec<&Value> =
         revisions.filter(|revision| find_controller_owner(revision).as_ref() == Some(workload)).collect();
     own.sort_by_key(|revision| read_revision_number(revision));
@@ -42,7 +42,7 @@ pub(super) fn find_previous_revision<'a>(
         return None;
     }
     let delay = changed.zip(failing_since).map(|(changed, since)| since.as_second() - changed.as_second());
-    Some(Revision {
+    Some(PreviousRevision {
         number: read_revision_number(previous)?,
         template: previous.get("data").unwrap_or(previous).pointer("/spec/template")?.clone(),
         ended_at_failure: delay.is_some_and(|delay| (0..ROLLOUT_SECONDS).contains(&delay)),
@@ -60,7 +60,7 @@ mod tests {
 
     use super::*;
 
-    fn find_previous_of_two(created: [&str; 2], failing_since: &str) -> Option<Revision> {
+    fn find_previous_of_two(created: [&str; 2], failing_since: &str) -> Option<PreviousRevision> {
         let time = |clock: &str| format!("2026-03-10T{clock}:00Z");
         let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "cart", "controller": true});
         let revisions = [("9", created[0]), ("10", created[1])].map(|(number, clock)| {

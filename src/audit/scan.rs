@@ -15,7 +15,7 @@ use super::rights::list_audited_kinds;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{NodeMemory, PodMemoryRequest, SchedulableNode};
 use crate::kubernetes::{ClientFacts, Kind, KindRole, NamedClient, ObjectRef, json};
-use crate::manifests::{Document, ManifestSet, Unseen};
+use crate::manifests::{ManifestDocument, ManifestSet, UnseenClusterObjects};
 use crate::policy::InstalledWebhookSettings;
 
 /// Substrings of a workload's spec which suggest that it uses Sentinel or Redis Cluster.
@@ -49,7 +49,7 @@ struct KindListing {
     kind: &'static Kind,
     /// The number of objects that were listed, including the objects that were not kept.
     objects: usize,
-    kept: Result<Vec<Document>, ReadError>,
+    kept: Result<Vec<ManifestDocument>, ReadError>,
     /// The resource requests of all listed Pods, including the Pods that were not kept; empty for other kinds.
     requests: Vec<PodMemoryRequest>,
     /// The states of the listed Pods that may run Redis; empty for other kinds.
@@ -59,7 +59,7 @@ struct KindListing {
 /// The data extracted from one item of a list. Totals are computed only afterwards, because a list that restarts would
 /// count items twice.
 struct ExtractedListItem {
-    kept: Option<Box<Document>>,
+    kept: Option<Box<ManifestDocument>>,
     request: Option<PodMemoryRequest>,
     state: Option<Box<PodState>>,
 }
@@ -93,24 +93,24 @@ pub(crate) async fn scan_cluster(reader: &ClusterReader, scope: &AuditScope) -> 
     }
     let pods = relist_pods_where_incomplete(reader, scope, &kept, RedisPodIndex::new(states)).await;
     if let Some(kind) = config_map {
-        let names = list_referenced_config_maps(kind, kept.iter().map(Document::peek));
+        let names = list_referenced_config_maps(kind, kept.iter().map(ManifestDocument::load_object_without_caching));
         for list_scope in scope.list_scopes_per_namespace() {
             let mut names = names.clone();
             names.retain(|name| list_scope.namespace.is_empty() || name.namespace == list_scope.namespace);
             let (config_maps, failure) = read_config_maps(reader, kind, &list_scope, &names).await;
             objects += config_maps.len();
-            kept.extend(config_maps.into_iter().map(Document::packed));
+            kept.extend(config_maps.into_iter().map(ManifestDocument::from_cluster_object_stored_as_json));
             unread.extend(failure.map(|error| (kind, error)));
         }
         unread.dedup_by_key(|(kind, _)| *kind);
     }
     let webhooks = read_webhook_configurations(reader).await;
     let installed = read_webhook_settings(reader, &webhooks).await;
-    kept.extend(webhooks.into_iter().map(Document::packed));
+    kept.extend(webhooks.into_iter().map(ManifestDocument::from_cluster_object_stored_as_json));
     let unseen = scope.describe_unseen_objects(&unread);
     let nodes = if scope.is_whole_cluster() { read_node_memory(reader, &requests, &mut unread).await } else { None };
     Ok(ClusterScan {
-        objects: ManifestSet::of_cluster_documents(kept, objects, unseen),
+        objects: ManifestSet::from_cluster_documents(kept, objects, unseen),
         unread,
         nodes,
         pods,
@@ -123,12 +123,12 @@ pub(crate) async fn scan_cluster(reader: &ClusterReader, scope: &AuditScope) -> 
 async fn relist_pods_where_incomplete(
     reader: &ClusterReader,
     scope: &AuditScope,
-    kept: &[Document],
+    kept: &[ManifestDocument],
     pods: RedisPodIndex,
 ) -> RedisPodIndex {
     let mut namespaces = BTreeSet::new();
     for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::can_have_findings)) {
-        let object = document.peek();
+        let object = document.load_object_without_caching();
         if !ClientFacts::is_summary_object(&object)
             && (!scope.selector.is_empty() || pods.count_pods_with_old_template(&object) > 0)
         {
@@ -193,11 +193,12 @@ async fn read_node_memory(
 
 /// Measures the memory of the nodes in a cluster dump; `None` if the dump has no nodes or no Pods.
 pub(crate) fn measure_node_memory_in_dump(dump: &ManifestSet) -> Option<NodeMemory> {
-    let nodes: Vec<SchedulableNode> = dump.of_kind("Node").filter_map(SchedulableNode::from_node_object).collect();
+    let nodes: Vec<SchedulableNode> =
+        dump.objects_of_kind("Node").filter_map(SchedulableNode::from_node_object).collect();
     if nodes.is_empty() {
         return None;
     }
-    let requests: Vec<PodMemoryRequest> = dump.of_kind("Pod").filter_map(PodMemoryRequest::from_pod).collect();
+    let requests: Vec<PodMemoryRequest> = dump.objects_of_kind("Pod").filter_map(PodMemoryRequest::from_pod).collect();
     if requests.is_empty() {
         return None;
     }
@@ -230,7 +231,8 @@ async fn list_objects_of_kind(reader: &ClusterReader, kind: &'static Kind, scope
 fn extract_from_list_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> ExtractedListItem {
     let request = if reads_pod_requests { PodMemoryRequest::parse_json(item_json) } else { None };
     let pod = if kind.name == "Pod" { PodState::parse_pod_if_possibly_redis(kind, item_json) } else { None };
-    let kept = parse_and_trim_if_relevant(kind, item_json).map(|object| Box::new(Document::packed(Arc::new(object))));
+    let kept = parse_and_trim_if_relevant(kind, item_json)
+        .map(|object| Box::new(ManifestDocument::from_cluster_object_stored_as_json(Arc::new(object))));
     ExtractedListItem { kept, request, state: pod.as_ref().and_then(PodState::from_pod).map(Box::new) }
 }
 
@@ -312,8 +314,9 @@ impl AuditScope {
     }
 
     /// Returns the kinds and namespaces for which an object that was not found is unknown rather than absent.
-    pub(super) fn describe_unseen_objects(&self, unread: &[(&'static Kind, ReadError)]) -> Unseen {
-        let mut unseen = Unseen { namespaces: self.namespaces.clone(), ..Unseen::default() };
+    pub(super) fn describe_unseen_objects(&self, unread: &[(&'static Kind, ReadError)]) -> UnseenClusterObjects {
+        let mut unseen =
+            UnseenClusterObjects { namespaces: self.namespaces.clone(), ..UnseenClusterObjects::default() };
         // Argo Rollouts are looked up only to find the Rollout that refers to a Deployment, and all such Rollouts are
         // kept.
         for kind in Kind::all().iter().filter(|kind| **kind != Kind::ROLLOUT) {

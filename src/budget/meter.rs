@@ -8,11 +8,11 @@ use super::review::{Budget, MAX_WORK};
 const MAX_MEMORY: usize = 3 << 19;
 /// The most work for all sidecar scripts of one object together. Each script is run twice: as the sidecar's start, and
 /// beside the server.
-const MAX_WORK_APART: usize = 3 * MAX_WORK;
+const MAX_SIDECAR_WORK: usize = 3 * MAX_WORK;
 /// The number of written bytes that count as one unit of work, since writing is faster than parsing.
-const WRITTEN: usize = 4;
+const WRITTEN_BYTES_PER_WORK_UNIT: usize = 4;
 /// The amount of work that is done between two charges to the review's shared budget.
-const PORTION: usize = 1 << 16;
+const WORK_BATCH_SIZE: usize = 1 << 16;
 
 /// The description of the missing input for a fact that is unknown because the budget ran out.
 pub const NEEDS: &str = "scripts and configuration files that take less to read";
@@ -26,15 +26,15 @@ pub struct Meter {
     work: Cell<usize>,
     memory: Cell<usize>,
     /// The work that remains for sidecar scripts, which have a separate budget.
-    work_apart: Cell<usize>,
-    memory_apart: Cell<usize>,
+    sidecar_work: Cell<usize>,
+    sidecar_memory: Cell<usize>,
     /// The lowest value that `memory` has reached, from which [`Meter::measure`] computes the peak usage.
     least_memory: Cell<usize>,
     /// True if [`Meter::reuse`] has tried to use a cached result.
     has_tried_cache: Cell<bool>,
     ran_out_with_cache: Cell<bool>,
     /// The work that has not yet been charged to the review's shared budget.
-    unsettled: Cell<usize>,
+    work_not_charged_to_review: Cell<usize>,
     /// The work that the shell interpreter's shortcuts have saved.
     skipped: Cell<usize>,
     state: Cell<State>,
@@ -77,12 +77,12 @@ impl Meter {
             review: review.cloned(),
             work: Cell::new(MAX_WORK),
             memory: Cell::new(MAX_MEMORY),
-            work_apart: Cell::new(MAX_WORK_APART),
-            memory_apart: Cell::new(MAX_MEMORY),
+            sidecar_work: Cell::new(MAX_SIDECAR_WORK),
+            sidecar_memory: Cell::new(MAX_MEMORY),
             least_memory: Cell::new(MAX_MEMORY),
             has_tried_cache: Cell::new(false),
             ran_out_with_cache: Cell::new(false),
-            unsettled: Cell::new(0),
+            work_not_charged_to_review: Cell::new(0),
             skipped: Cell::new(0),
             state: Cell::new(if is_over { State::CutShort } else { State::Open }),
         }
@@ -129,11 +129,11 @@ impl Meter {
         self.has_tried_cache.set(true);
         let (is_valid, check) = self.measure(is_valid);
         if is_valid {
-            self.skip(cost.skipped);
+            self.record_work_saved_by_shortcut(cost.skipped);
         }
         is_valid
-            && self.take(&self.work, cost.work.saturating_sub(check.work))
-            && self.take(&self.memory, cost.kept.saturating_sub(check.kept))
+            && self.try_charge(&self.work, cost.work.saturating_sub(check.work))
+            && self.try_charge(&self.memory, cost.kept.saturating_sub(check.kept))
     }
 
     /// Returns true if the budget ran out after [`Meter::reuse`] had charged for a cached result or for checking it.
@@ -143,12 +143,12 @@ impl Meter {
     }
 
     /// Records work that a shortcut has avoided. The work is not charged.
-    pub(crate) fn skip(&self, work: usize) {
+    pub(crate) fn record_work_saved_by_shortcut(&self, work: usize) {
         self.skipped.update(|skipped| skipped.saturating_add(work));
     }
 
     /// Returns true if the budget has not run out, but would have if the work saved by shortcuts had been charged.
-    pub(crate) fn needs_shortcuts(&self) -> bool {
+    pub(crate) fn fits_budget_only_with_shortcuts(&self) -> bool {
         !self.is_spent() && self.skipped.get() > self.work.get()
     }
 
@@ -161,14 +161,14 @@ impl Meter {
     }
 
     /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_since`].
-    pub(crate) fn left(&self) -> usize {
+    pub(crate) fn remaining_budget(&self) -> usize {
         self.work.get() + self.memory.get() * MAX_WORK.div_ceil(MAX_MEMORY)
     }
 
     /// Returns true if about an eighth of an object's budget has been used since `remaining_before` was taken from
     /// [`Self::remaining_budget`].
-    pub(crate) fn has_used_much(&self, remaining_before: usize) -> bool {
-        remaining_before.saturating_sub(self.left()) > MAX_WORK / 8
+    pub(crate) fn has_used_an_eighth_since(&self, remaining_before: usize) -> bool {
+        remaining_before.saturating_sub(self.remaining_budget()) > MAX_WORK / 8
     }
 
     /// Returns the bytes of memory that remain; 0 if the budget is spent.
@@ -179,19 +179,19 @@ impl Meter {
     /// Charges work, and returns false if the budget has run out. One unit is the time to examine one byte, about a
     /// nanosecond.
     pub fn work(&self, bytes: usize) -> bool {
-        let unsettled = self.unsettled.get().saturating_add(bytes);
-        if unsettled < PORTION {
-            self.unsettled.set(unsettled);
+        let unsettled = self.work_not_charged_to_review.get().saturating_add(bytes);
+        if unsettled < WORK_BATCH_SIZE {
+            self.work_not_charged_to_review.set(unsettled);
         } else {
-            self.settle(unsettled);
+            self.charge_review_budget(unsettled);
         }
-        self.take(&self.work, bytes)
+        self.try_charge(&self.work, bytes)
     }
 
     /// Charges memory for `bytes` that stay allocated, and the work of writing them. Returns false if the budget has
     /// run out.
     pub fn keep(&self, bytes: usize) -> bool {
-        self.work(bytes / WRITTEN) && self.take(&self.memory, bytes)
+        self.work(bytes / WRITTEN_BYTES_PER_WORK_UNIT) && self.try_charge(&self.memory, bytes)
     }
 
     /// Charges for `bytes` that are allocated and freed at once. Returns false if the budget has run out.
@@ -240,23 +240,23 @@ impl Meter {
         if self.is_spent() {
             return None;
         }
-        let allowed_work = self.work_apart.get().min(MAX_WORK);
-        let (work, memory) = (self.work.replace(allowed_work), self.memory.replace(self.memory_apart.get()));
+        let allowed_work = self.sidecar_work.get().min(MAX_WORK);
+        let (work, memory) = (self.work.replace(allowed_work), self.memory.replace(self.sidecar_memory.get()));
         let least_memory = self.least_memory.get();
         let result = run();
         let (remaining_work, remaining_memory) = (self.work.replace(work), self.memory.replace(memory));
         self.least_memory.set(least_memory);
-        self.work_apart.update(|remaining| remaining.saturating_sub(allowed_work));
+        self.sidecar_work.update(|remaining| remaining.saturating_sub(allowed_work));
         if self.state.get() == State::Spent {
             self.state.set(State::Open);
             return None;
         }
-        self.work_apart.update(|remaining| remaining + remaining_work);
-        self.memory_apart.update(|before| before.saturating_sub(result_bytes(&result)).max(remaining_memory));
+        self.sidecar_work.update(|remaining| remaining + remaining_work);
+        self.sidecar_memory.update(|before| before.saturating_sub(result_bytes(&result)).max(remaining_memory));
         (!self.is_spent()).then_some(result)
     }
 
-    fn take(&self, remaining: &Cell<usize>, amount: usize) -> bool {
+    fn try_charge(&self, remaining: &Cell<usize>, amount: usize) -> bool {
         match remaining.get().checked_sub(amount) {
             Some(rest) => remaining.set(rest),
             None => self.give_up(),
@@ -265,9 +265,9 @@ impl Meter {
         !self.is_spent()
     }
 
-    fn settle(&self, work: usize) {
-        self.unsettled.set(0);
-        if !self.is_spent() && self.review.as_ref().is_some_and(|review| !review.take(work)) {
+    fn charge_review_budget(&self, work: usize) {
+        self.work_not_charged_to_review.set(0);
+        if !self.is_spent() && self.review.as_ref().is_some_and(|review| !review.try_charge_work(work)) {
             self.state.set(State::CutShort);
         }
     }
@@ -275,7 +275,7 @@ impl Meter {
 
 impl Drop for Meter {
     fn drop(&mut self) {
-        self.settle(self.unsettled.get());
+        self.charge_review_budget(self.work_not_charged_to_review.get());
     }
 }
 
@@ -336,7 +336,7 @@ mod tests {
     fn small_charges_reach_the_reviews_budget() {
         let budget = Budget::default();
         for _ in 0..MAX_WORK {
-            Meter::new(Some(&budget)).work(PORTION - 1);
+            Meter::new(Some(&budget)).work(WORK_BATCH_SIZE - 1);
             if budget.is_spent() {
                 return;
             }
@@ -350,17 +350,17 @@ mod tests {
         let meter = Meter::new(Some(&budget));
         assert!(meter.work(1));
         budget.end();
-        assert!(!meter.work(PORTION) && meter.is_cut_short());
+        assert!(!meter.work(WORK_BATCH_SIZE) && meter.is_cut_short());
     }
 
     #[test]
     fn a_reused_result_needs_the_same_shortcuts() {
         let first = Meter::default();
-        let ((), cost) = first.measure(|| first.skip(MAX_WORK));
-        assert!(!first.needs_shortcuts());
+        let ((), cost) = first.measure(|| first.record_work_saved_by_shortcut(MAX_WORK));
+        assert!(!first.fits_budget_only_with_shortcuts());
         let second = Meter::default();
-        assert!(second.work(1) && !second.reuse(cost, || false) && !second.needs_shortcuts());
-        assert!(second.reuse(cost, || true) && second.needs_shortcuts());
+        assert!(second.work(1) && !second.reuse(cost, || false) && !second.fits_budget_only_with_shortcuts());
+        assert!(second.reuse(cost, || true) && second.fits_budget_only_with_shortcuts());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 pub(super) const MAX_WORK: usize = 4_500_000;
 /// A review's budget, as a multiple of `MAX_WORK`. The review of a workload reads it again after each round of
 /// look-ups. The review of a ConfigMap reads every workload that uses it, before and after the change.
-const MAX_READINGS: usize = 64;
+const MAX_FULL_READS_PER_REVIEW: usize = 64;
 
 /// The total work that one admission review may spend on reading objects. Clones share the same budget.
 #[derive(Debug, Clone)]
@@ -23,7 +23,10 @@ struct Left {
 
 impl Default for Budget {
     fn default() -> Self {
-        Self(Arc::new(Left { work: AtomicUsize::new(MAX_READINGS * MAX_WORK), is_spent: AtomicBool::new(false) }))
+        Self(Arc::new(Left {
+            work: AtomicUsize::new(MAX_FULL_READS_PER_REVIEW * MAX_WORK),
+            is_spent: AtomicBool::new(false),
+        }))
     }
 }
 
@@ -41,7 +44,7 @@ impl Budget {
     }
 
     /// Charges `work` to the budget, and returns false if the budget has run out.
-    pub(super) fn take(&self, work: usize) -> bool {
+    pub(super) fn try_charge_work(&self, work: usize) -> bool {
         let taken =
             self.0.work.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(work));
         if taken.is_err() {

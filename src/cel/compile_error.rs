@@ -22,20 +22,20 @@ pub(crate) struct TextPosition {
 
 impl CompileError {
     /// Creates an error that concerns the whole expression, and so has no position.
-    pub(crate) fn whole(message: impl Into<String>) -> Self {
+    pub(crate) fn without_position(message: impl Into<String>) -> Self {
         Self { at: None, what: message.into() }
     }
 }
 
 impl TextPosition {
-    pub(crate) fn after(text: &str, char_offset: usize) -> Self {
+    pub(crate) fn from_char_offset(text: &str, char_offset: usize) -> Self {
         let before: String = text.chars().take(char_offset).collect();
         let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
         Self { characters: char_offset, line: before.matches('\n').count() + 1, column }
     }
 
     /// Returns the position at a line and column, both counted from 1; `None` if the text has no such line.
-    pub(crate) fn of_line(text: &str, line: usize, column: usize) -> Option<Self> {
+    pub(crate) fn from_line_and_column(text: &str, line: usize, column: usize) -> Option<Self> {
         if line > text.lines().count().max(1) {
             return None;
         }

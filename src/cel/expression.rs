@@ -9,25 +9,25 @@ use cel::common::types::{CelBool, CelString};
 use cel::common::value::CowVal;
 use cel::{Context, ExecutionError, IdedExpr, Value};
 
-use super::checker::{Checker, Use, set_where};
+use super::checker::{ExpressionRole, TypeChecker, infer_non_null_paths};
 use super::compile_error::{CompileError, TextPosition};
 use super::eval_error::EvalError;
-use super::language::Language;
-use super::rewrite::{rewrite_has, rewrite_keys};
+use super::language::CelLanguage;
+use super::rewrite::{rewrite_has_macros_as_null_checks, rewrite_map_lookups_as_field_selections};
 use super::syntax::explain_syntax_error;
 use super::types::Type;
 
 /// The longest expression, in bytes.
-const LENGTH: usize = 2048;
+const MAX_EXPRESSION_BYTES: usize = 2048;
 /// The most tokens in an expression. At worst each token adds a level of nesting to the parser's stack.
-const TOKENS: usize = 600;
+const MAX_TOKENS: usize = 600;
 /// The parser thread's stack size: ten times what the deepest expression of `MAX_TOKENS` tokens used in a debug build.
-const STACK: usize = 32 << 20;
+const PARSER_STACK_BYTES: usize = 32 << 20;
 /// The most interpreter steps that one evaluation may take.
-pub(crate) const COST: u64 = 100_000;
+pub(crate) const MAX_COST: u64 = 100_000;
 
 /// A CEL expression that has been parsed and type-checked.
-pub(crate) struct Expression {
+pub(crate) struct CelExpression {
     node: IdedExpr,
     /// The most interpreter steps that one evaluation can take.
     pub(crate) cost: u64,
@@ -36,10 +36,10 @@ pub(crate) struct Expression {
     /// The map keys that the expression reads.
     pub(crate) keys: BTreeSet<String>,
     /// The field paths that are certainly non-null if the expression evaluates to false.
-    set_where_false: BTreeSet<String>,
+    non_null_paths_if_false: BTreeSet<String>,
 }
 
-impl fmt::Debug for Expression {
+impl fmt::Debug for CelExpression {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter
             .debug_struct("Expression")
@@ -49,125 +49,143 @@ impl fmt::Debug for Expression {
     }
 }
 
-impl Expression {
+impl CelExpression {
     /// Parses and type-checks a condition, which must evaluate to a bool.
-    pub(crate) fn condition(language: &Language, text: &str) -> Result<Self, CompileError> {
-        Self::compile(language, text, Use::Condition, None)
+    pub(crate) fn compile_condition(language: &CelLanguage, text: &str) -> Result<Self, CompileError> {
+        Self::compile(language, text, ExpressionRole::Condition, None)
     }
 
     /// Parses and type-checks a message expression, which is evaluated only if `condition` is false.
-    pub(crate) fn message(language: &Language, text: &str, condition: &Self) -> Result<Self, CompileError> {
-        Self::compile(language, text, Use::Message, Some(condition))
+    pub(crate) fn compile_message(language: &CelLanguage, text: &str, condition: &Self) -> Result<Self, CompileError> {
+        Self::compile(language, text, ExpressionRole::Message, Some(condition))
     }
 
     /// Compiles an expression on a separate thread. The third-party parser recurses for each token, so it needs a large
     /// stack. If it panics, the panic becomes a `CompileError`.
-    fn compile(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, CompileError> {
-        check_size(language, text)?;
-        let failed = || CompileError::whole("it can't be read");
+    fn compile(
+        language: &CelLanguage,
+        text: &str,
+        used_for: ExpressionRole,
+        condition: Option<&Self>,
+    ) -> Result<Self, CompileError> {
+        check_length_and_token_limits(language, text)?;
+        let failed = || CompileError::without_position("it can't be read");
         thread::scope(|scope| {
-            let parser = thread::Builder::new().stack_size(STACK);
+            let parser = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
             let parser_thread = parser
-                .spawn_scoped(scope, || Self::parse(language, text, used_for, condition))
+                .spawn_scoped(scope, || Self::parse_and_type_check(language, text, used_for, condition))
                 .map_err(|_| failed())?;
             parser_thread.join().map_err(|_| failed())?
         })
     }
 
-    fn parse(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, CompileError> {
-        let parsed = language.parser().parse_with_source_info(text);
+    fn parse_and_type_check(
+        language: &CelLanguage,
+        text: &str,
+        used_for: ExpressionRole,
+        condition: Option<&Self>,
+    ) -> Result<Self, CompileError> {
+        let parsed = language.build_parser().parse_with_source_info(text);
         let (mut node, source) =
             parsed.map_err(|errors| explain_syntax_error(text, &errors, language.schema.example))?;
-        rewrite_keys(&mut node, language.schema.fields);
-        let non_null_paths = condition.map(|condition| condition.set_where_false.clone()).unwrap_or_default();
-        let mut checker = Checker::new(language, used_for);
-        let checked = checker.check(&node, non_null_paths).map_err(|error| CompileError {
-            at: find_place(text, &source, error.node),
-            what: error.message(used_for),
+        rewrite_map_lookups_as_field_selections(&mut node, language.schema.fields);
+        let non_null_paths = condition.map(|condition| condition.non_null_paths_if_false.clone()).unwrap_or_default();
+        let mut checker = TypeChecker::new(language, used_for);
+        let checked = checker.check_root_expression(&node, non_null_paths).map_err(|error| CompileError {
+            at: find_node_position(text, &source, error.node),
+            what: error.format_message(used_for),
         })?;
         match (used_for, &checked.ty) {
-            (Use::Condition, Type::Bool) | (Use::Message, Type::Text(_)) => {}
-            (Use::Condition, ty) => {
-                return Err(CompileError::whole(format!("must be a bool, found {ty}")));
+            (ExpressionRole::Condition, Type::Bool) | (ExpressionRole::Message, Type::Text(_)) => {}
+            (ExpressionRole::Condition, ty) => {
+                return Err(CompileError::without_position(format!("must be a bool, found {ty}")));
             }
-            (Use::Message, ty) => return Err(CompileError::whole(format!("a message is a string, this is {ty}"))),
+            (ExpressionRole::Message, ty) => {
+                return Err(CompileError::without_position(format!("a message is a string, this is {ty}")));
+            }
         }
-        if checked.cost > COST {
-            return Err(explain_cost(language, checked.cost));
+        if checked.cost > MAX_COST {
+            return Err(build_too_expensive_error(language, checked.cost));
         }
-        let set_where_false = set_where(&node, false);
-        rewrite_has(&mut node);
-        let expression = Self { node, cost: checked.cost, facts: checker.facts, keys: checker.keys, set_where_false };
-        expression.try_on_samples(language, condition)?;
+        let set_where_false = infer_non_null_paths(&node, false);
+        rewrite_has_macros_as_null_checks(&mut node);
+        let expression = Self {
+            node,
+            cost: checked.cost,
+            facts: checker.facts,
+            keys: checker.keys,
+            non_null_paths_if_false: set_where_false,
+        };
+        expression.test_on_sample_models(language, condition)?;
         Ok(expression)
     }
 
     /// Evaluates the expression on the schema's sample models, and rejects it if that gives a type error. A message
     /// expression is evaluated only on the samples for which its `condition` is false.
-    fn try_on_samples(&self, language: &Language, condition: Option<&Self>) -> Result<(), CompileError> {
+    fn test_on_sample_models(&self, language: &CelLanguage, condition: Option<&Self>) -> Result<(), CompileError> {
         for sample in (language.schema.samples)() {
-            let context = language.context(&sample.model, &sample.unseen);
-            let is_evaluated = condition.is_none_or(|condition| condition.holds(&context) == Ok(false));
-            if is_evaluated && self.error(&context).is_some_and(|error| is_of_types(&error)) {
+            let context = language.build_evaluation_context(&sample.model, &sample.unseen);
+            let is_evaluated = condition.is_none_or(|condition| condition.evaluate_to_bool(&context) == Ok(false));
+            if is_evaluated && self.find_evaluation_error(&context).is_some_and(|error| is_type_error(&error)) {
                 let variable = language.schema.variable;
                 let message = format!("its values don't fit together on a {variable} {}", sample.name);
-                return Err(CompileError::whole(message));
+                return Err(CompileError::without_position(message));
             }
         }
         Ok(())
     }
 
     /// Evaluates the expression as a condition, and returns true if the model in `context` satisfies it.
-    pub(crate) fn holds(&self, context: &Context) -> Result<bool, EvalError> {
-        let value = self.run(context)?;
+    pub(crate) fn evaluate_to_bool(&self, context: &Context) -> Result<bool, EvalError> {
+        let value = self.evaluate(context)?;
         value.downcast_ref::<CelBool>().map(|bool| *bool.inner()).ok_or(EvalError::NotBool)
     }
 
     /// Evaluates a message expression to its text.
-    pub(crate) fn text(&self, context: &Context) -> Result<String, EvalError> {
-        let value = self.run(context)?;
+    pub(crate) fn evaluate_to_string(&self, context: &Context) -> Result<String, EvalError> {
+        let value = self.evaluate(context)?;
         value.downcast_ref::<CelString>().map(|text| text.inner().to_owned()).ok_or(EvalError::NotString)
     }
 
     /// Returns true if the expression reads the model's fact of this name.
-    pub(crate) fn reads(&self, fact_name: &str) -> bool {
+    pub(crate) fn reads_fact(&self, fact_name: &str) -> bool {
         self.facts.contains(fact_name)
     }
 
-    fn run<'a, 'v>(&'a self, context: &'a Context<'_, 'v>) -> Result<CowVal<'a, 'v>, EvalError> {
-        Value::resolve_val(&self.node, context).map_err(|error| explain_run_error(&error))
+    fn evaluate<'a, 'v>(&'a self, context: &'a Context<'_, 'v>) -> Result<CowVal<'a, 'v>, EvalError> {
+        Value::resolve_val(&self.node, context).map_err(|error| to_eval_error(&error))
     }
 
-    fn error(&self, context: &Context) -> Option<ExecutionError> {
+    fn find_evaluation_error(&self, context: &Context) -> Option<ExecutionError> {
         Value::resolve_val(&self.node, context).err()
     }
 }
 
-fn explain_cost(language: &Language, cost: u64) -> CompileError {
+fn build_too_expensive_error(language: &CelLanguage, cost: u64) -> CompileError {
     let variable = language.schema.variable;
-    let rounds = match language.schema.list_of_objects() {
+    let rounds = match language.schema.find_object_list_name_and_max_length() {
         Some((name, max_length)) => format!(", where each over {name} counts {max_length} rounds,"),
         None => String::new(),
     };
-    CompileError::whole(format!(
-        "it could take {cost} steps on a large {variable}; at most {COST} are allowed: put fewer loops within one \
+    CompileError::without_position(format!(
+        "it could take {cost} steps on a large {variable}; at most {MAX_COST} are allowed: put fewer loops within one \
          another{rounds} or make several rules of it"
     ))
 }
 
-fn check_size(language: &Language, text: &str) -> Result<(), CompileError> {
-    let refuse = |message: String| Err(CompileError::whole(message));
+fn check_length_and_token_limits(language: &CelLanguage, text: &str) -> Result<(), CompileError> {
+    let refuse = |message: String| Err(CompileError::without_position(message));
     if text.trim().is_empty() {
         let example = language.schema.example;
         return refuse(format!("it is empty; write what has to hold, such as has({example})"));
     }
-    if text.len() > LENGTH {
-        return refuse(format!("it has {} bytes; at most {LENGTH} are allowed", text.len()));
+    if text.len() > MAX_EXPRESSION_BYTES {
+        return refuse(format!("it has {} bytes; at most {MAX_EXPRESSION_BYTES} are allowed", text.len()));
     }
     let pairs = std::iter::once(' ').chain(text.chars()).zip(text.chars());
     let tokens = pairs.filter(|(before, letter)| starts_token(*before, *letter)).count();
-    if tokens > TOKENS {
-        return refuse(format!("it has {tokens} words and marks; at most {TOKENS} are allowed"));
+    if tokens > MAX_TOKENS {
+        return refuse(format!("it has {tokens} words and marks; at most {MAX_TOKENS} are allowed"));
     }
     Ok(())
 }
@@ -180,13 +198,13 @@ fn starts_token(previous: char, current: char) -> bool {
 }
 
 /// Returns the position of a syntax node in the expression's text.
-fn find_place(text: &str, source: &SourceInfo, node_id: u64) -> Option<TextPosition> {
+fn find_node_position(text: &str, source: &SourceInfo, node_id: u64) -> Option<TextPosition> {
     let start = usize::try_from(source.offset_for(node_id)?.0).ok()?;
-    Some(TextPosition::after(text, start))
+    Some(TextPosition::from_char_offset(text, start))
 }
 
 /// Converts the interpreter's error to an `EvalError`, and drops any values in it because they might be secrets.
-fn explain_run_error(error: &ExecutionError) -> EvalError {
+fn to_eval_error(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::Unseen(field.to_string()),
         ExecutionError::DivisionByZero(_) | ExecutionError::RemainderByZero(_) => EvalError::DivisionByZero,
@@ -198,7 +216,7 @@ fn explain_run_error(error: &ExecutionError) -> EvalError {
 }
 
 /// Returns true for a type error, which the type checker should have prevented.
-fn is_of_types(error: &ExecutionError) -> bool {
+fn is_type_error(error: &ExecutionError) -> bool {
     !matches!(
         error,
         ExecutionError::NoSuchKey(_)

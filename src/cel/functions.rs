@@ -11,7 +11,7 @@ pub(crate) const QUANTITY: &str = "quantity";
 pub(crate) const FORMAT_QUANTITY: &str = "formatQuantity";
 
 /// The conversion between quantities, such as `512Mi`, and whole numbers.
-pub(crate) trait Amounts: 'static {
+pub(crate) trait QuantityFormat: 'static {
     /// Parses a quantity such as `512Mi` to whole units; `None` if the text is not a quantity.
     fn parse(text: &str) -> Option<i64>;
     /// Formats a number of units as a quantity, such as `512Mi`.
@@ -19,16 +19,18 @@ pub(crate) trait Amounts: 'static {
 }
 
 /// Builds the CEL environment: the standard library, `quantity` and `formatQuantity`.
-pub(crate) fn env<A: Amounts>() -> Env {
+pub(crate) fn build_cel_environment<A: QuantityFormat>() -> Env {
     let mut env = Env::stdlib().with_optional_support(false);
     // `add_overload` fails only if the name is already taken, which the tests would reveal, so its result is ignored.
-    let _ = env.add_overload(QUANTITY, "string_to_quantity", vec![STRING_TYPE], quantity::<A>);
-    let _ = env.add_overload(FORMAT_QUANTITY, "int_to_quantity_text", vec![INT_TYPE], format_quantity::<A>);
+    let _ = env.add_overload(QUANTITY, "string_to_quantity", vec![STRING_TYPE], parse_quantity_argument::<A>);
+    let _ = env.add_overload(FORMAT_QUANTITY, "int_to_quantity_text", vec![INT_TYPE], format_quantity_argument::<A>);
     env
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "what an overload is")]
-fn quantity<'b, 'v, A: Amounts>(arguments: Vec<CowVal<'b, 'v>>) -> Result<CowVal<'b, 'v>, ExecutionError> {
+fn parse_quantity_argument<'b, 'v, A: QuantityFormat>(
+    arguments: Vec<CowVal<'b, 'v>>,
+) -> Result<CowVal<'b, 'v>, ExecutionError> {
     let text = arguments.first().and_then(|value| value.downcast_ref::<CelString>());
     match text.and_then(|text| A::parse(text.inner())) {
         Some(units) => Ok(CowVal::owned(CelInt::from(units))),
@@ -37,7 +39,9 @@ fn quantity<'b, 'v, A: Amounts>(arguments: Vec<CowVal<'b, 'v>>) -> Result<CowVal
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "what an overload is")]
-fn format_quantity<'b, 'v, A: Amounts>(arguments: Vec<CowVal<'b, 'v>>) -> Result<CowVal<'b, 'v>, ExecutionError> {
+fn format_quantity_argument<'b, 'v, A: QuantityFormat>(
+    arguments: Vec<CowVal<'b, 'v>>,
+) -> Result<CowVal<'b, 'v>, ExecutionError> {
     let units = arguments.first().and_then(|value| value.downcast_ref::<CelInt>()).map(|units| *units.inner());
     match units.and_then(A::format) {
         Some(text) => Ok(CowVal::owned(CelString::from(text))),

@@ -17,11 +17,12 @@ mod values;
 
 pub(crate) use self::compile_error::CompileError;
 pub(crate) use self::eval_error::EvalError;
-pub(crate) use self::expression::Expression;
-pub(crate) use self::functions::Amounts;
-pub(crate) use self::language::Language;
+pub(crate) use self::expression::CelExpression;
+pub(crate) use self::functions::QuantityFormat;
+pub(crate) use self::language::CelLanguage;
 pub(crate) use self::schema::{
-    Field, FieldType, NAME, Sample, Schema, field, nullable, one_of, unseen_as, unseen_with,
+    CelSchema, FieldType, MAX_NAME_BYTES, SampleModel, SchemaField, non_null_field, nullable_field,
+    unknown_if_fact_is_unknown, unknown_if_value_equals, with_allowed_values,
 };
 
 #[cfg(test)]

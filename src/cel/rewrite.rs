@@ -3,13 +3,13 @@
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, SelectExpr, operators};
 
-use super::schema::{Field, FieldType};
+use super::schema::{FieldType, SchemaField};
 
 /// Rewrites `map['key']` to `map.key` and `'key' in map` to `has(map.key)`, so that map keys get the same null checks
 /// as fields.
-pub(crate) fn rewrite_keys(node: &mut IdedExpr, fields: &[Field]) {
-    for child in parts_of(node) {
-        rewrite_keys(child, fields);
+pub(crate) fn rewrite_map_lookups_as_field_selections(node: &mut IdedExpr, fields: &[SchemaField]) {
+    for child in list_child_nodes(node) {
+        rewrite_map_lookups_as_field_selections(child, fields);
     }
     let Expr::Call(CallExpr { func_name, args, .. }) = &node.expr else { return };
     let (map, key, test) = match (func_name.as_str(), args.as_slice()) {
@@ -24,18 +24,18 @@ pub(crate) fn rewrite_keys(node: &mut IdedExpr, fields: &[Field]) {
 }
 
 /// Rewrites `has(a.b.c)` to `a.b != null && a.b.c != null`, because the model represents an unset field as null.
-pub(crate) fn rewrite_has(node: &mut IdedExpr) {
+pub(crate) fn rewrite_has_macros_as_null_checks(node: &mut IdedExpr) {
     match &mut node.expr {
         Expr::Select(select) if select.test => {
             select.test = false;
             let select = node.clone();
-            node.expr = asked(&select).expr;
+            node.expr = build_non_null_check(&select).expr;
         }
-        _ => parts_of(node).into_iter().for_each(rewrite_has),
+        _ => list_child_nodes(node).into_iter().for_each(rewrite_has_macros_as_null_checks),
     }
 }
 
-fn parts_of(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
+fn list_child_nodes(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
     match &mut node.expr {
         Expr::Select(SelectExpr { operand, .. }) => vec![operand],
         Expr::Call(call) => call.target.iter_mut().map(|target| &mut **target).chain(&mut call.args).collect(),
@@ -54,18 +54,21 @@ fn parts_of(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
     }
 }
 
-fn asked(node: &IdedExpr) -> IdedExpr {
+fn build_non_null_check(node: &IdedExpr) -> IdedExpr {
     let null = IdedExpr { id: node.id, expr: Expr::Literal(LiteralValue::Null) };
-    let is_not_null = operator(node.id, operators::NOT_EQUALS, node.clone(), null);
+    let is_not_null = build_binary_operation(node.id, operators::NOT_EQUALS, node.clone(), null);
     match &node.expr {
-        Expr::Select(select) if matches!(select.operand.expr, Expr::Select(_)) => {
-            operator(node.id, operators::LOGICAL_AND, self::asked(&select.operand), is_not_null)
-        }
+        Expr::Select(select) if matches!(select.operand.expr, Expr::Select(_)) => build_binary_operation(
+            node.id,
+            operators::LOGICAL_AND,
+            self::build_non_null_check(&select.operand),
+            is_not_null,
+        ),
         _ => is_not_null,
     }
 }
 
-fn operator(node_id: u64, operator_name: &str, left: IdedExpr, right: IdedExpr) -> IdedExpr {
+fn build_binary_operation(node_id: u64, operator_name: &str, left: IdedExpr, right: IdedExpr) -> IdedExpr {
     let call = CallExpr { func_name: operator_name.to_owned(), target: None, args: vec![left, right] };
     IdedExpr { id: node_id, expr: Expr::Call(call) }
 }

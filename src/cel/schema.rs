@@ -4,22 +4,22 @@ use serde_json::Value;
 
 /// The description of the variable that CEL expressions read.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Schema {
+pub(crate) struct CelSchema {
     /// The name of the only variable, such as `workload`.
     pub(crate) variable: &'static str,
     /// The top-level fields of the variable.
-    pub(crate) fields: &'static [Field],
+    pub(crate) fields: &'static [SchemaField],
     /// The path of a nullable field, which error messages use as an example.
     pub(crate) example: &'static str,
     /// Builds the suggestion at the end of an error message, from an unknown name and the list of valid names.
     pub(crate) hint: fn(&str, &[&str]) -> String,
     /// Returns the sample models on which every expression is test-run when it is compiled.
-    pub(crate) samples: fn() -> Vec<Sample>,
+    pub(crate) samples: fn() -> Vec<SampleModel>,
 }
 
 /// A model on which every expression is test-run, to catch type errors that the type checker has missed.
 #[derive(Debug, Clone)]
-pub(crate) struct Sample {
+pub(crate) struct SampleModel {
     /// The description that follows the variable's name in an error message, such as `in which nothing is set`.
     pub(crate) name: &'static str,
     pub(crate) model: Value,
@@ -29,7 +29,7 @@ pub(crate) struct Sample {
 
 /// The description of one field of the model that CEL expressions can read.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Field {
+pub(crate) struct SchemaField {
     pub(crate) name: &'static str,
     pub(crate) kind: FieldType,
     /// True if the field is null when it is unset.
@@ -37,11 +37,11 @@ pub(crate) struct Field {
     /// The name of the fact that makes this field unknown; `None` if the fact has the field's own name.
     pub(crate) fact: Option<&'static str>,
     /// The string value that marks this field as unknown in the model's JSON.
-    pub(crate) unseen_word: Option<&'static str>,
+    pub(crate) unknown_marker: Option<&'static str>,
     /// True if the field may contain a password, so that message expressions may not read it.
     pub(crate) secret: bool,
     /// The strings that an enum-like field can have; empty if any value is allowed.
-    pub(crate) words: &'static [&'static str],
+    pub(crate) allowed_values: &'static [&'static str],
     /// An example of a CEL expression that reads this field.
     pub(crate) example: &'static str,
 }
@@ -56,51 +56,60 @@ pub(crate) enum FieldType {
     Text(u64),
     /// A short keyword of lowercase letters and hyphens. Any other value counts as unset, since it could be arbitrary
     /// text.
-    Word,
+    Keyword,
     /// An integer or a string, such as a probe's port.
-    Either,
+    IntOrString,
     /// A list with this element type and at most this many elements. A longer list counts as unknown.
     List(&'static FieldType, u64),
-    Object(&'static [Field]),
+    Object(&'static [SchemaField]),
     /// A map whose values are strings of at most this many bytes. A missing key is null, and a non-string value is
     /// unknown.
     Map(u64),
 }
 
 /// The length of the longest object name that Kubernetes allows.
-pub(crate) const NAME: u64 = 253;
+pub(crate) const MAX_NAME_BYTES: u64 = 253;
 /// The length of the longest value of a keyword field, in bytes.
-pub(crate) const WORD: u64 = 32;
+pub(crate) const MAX_KEYWORD_BYTES: u64 = 32;
 
 /// Declares a field that is never null.
-pub(crate) const fn field(name: &'static str, kind: FieldType, example: &'static str) -> Field {
-    Field { name, kind, nullable: false, fact: None, unseen_word: None, secret: false, words: &[], example }
+pub(crate) const fn non_null_field(name: &'static str, kind: FieldType, example: &'static str) -> SchemaField {
+    SchemaField {
+        name,
+        kind,
+        nullable: false,
+        fact: None,
+        unknown_marker: None,
+        secret: false,
+        allowed_values: &[],
+        example,
+    }
 }
 
 /// Declares a field that is null when it is unset.
-pub(crate) const fn nullable(name: &'static str, kind: FieldType, example: &'static str) -> Field {
-    Field { nullable: true, ..field(name, kind, example) }
+pub(crate) const fn nullable_field(name: &'static str, kind: FieldType, example: &'static str) -> SchemaField {
+    SchemaField { nullable: true, ..non_null_field(name, kind, example) }
 }
 
 /// Restricts a string field to these values.
-pub(crate) const fn one_of(allowed_values: &'static [&'static str], field: Field) -> Field {
-    Field { allowed_values, ..field }
+pub(crate) const fn with_allowed_values(allowed_values: &'static [&'static str], field: SchemaField) -> SchemaField {
+    SchemaField { allowed_values, ..field }
 }
 
 /// Makes `field` unknown whenever the fact of this name is unknown.
-pub(crate) const fn unseen_with(fact_name: &'static str, field: Field) -> Field {
-    Field { fact: Some(fact_name), ..field }
+pub(crate) const fn unknown_if_fact_is_unknown(fact_name: &'static str, field: SchemaField) -> SchemaField {
+    SchemaField { fact: Some(fact_name), ..field }
 }
 
 /// Makes `field` unknown whenever its JSON value is the string `marker`.
-pub(crate) const fn unseen_as(marker: &'static str, field: Field) -> Field {
-    Field { unseen_word: Some(marker), ..field }
+pub(crate) const fn unknown_if_value_equals(marker: &'static str, field: SchemaField) -> SchemaField {
+    SchemaField { unknown_marker: Some(marker), ..field }
 }
 
-impl Schema {
+impl CelSchema {
     /// Returns the name and maximum length of the first field that is a list of objects. Loops over such a list make an
     /// expression expensive.
-    pub(crate) fn list_of_objects(&self) -> Option<(&'static str, u64)> {
+    pub(crate) fn find_object_list_name_and_max_length(&self) -> Option<(&'static str, u64)> {
         self.fields.iter().find_map(|field| match field.kind {
             FieldType::List(FieldType::Object(_), max_length) => Some((field.name, max_length)),
             _ => None,
@@ -108,7 +117,7 @@ impl Schema {
     }
 }
 
-impl Field {
+impl SchemaField {
     /// Returns the name of the fact that makes this field unknown, which by default is the field's own name.
     pub(crate) fn fact(&self) -> &'static str {
         self.fact.unwrap_or(self.name)
@@ -118,12 +127,12 @@ impl Field {
 impl FieldType {
     /// Returns the type's name as the documentation writes it.
     #[cfg(test)]
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn documented_name(self) -> &'static str {
         match self {
             Self::Bool => "bool",
             Self::Int => "int",
-            Self::Text(_) | Self::Word => "string",
-            Self::Either => "int or string",
+            Self::Text(_) | Self::Keyword => "string",
+            Self::IntOrString => "int or string",
             Self::List(_, _) => "list",
             Self::Object(_) => "object",
             Self::Map(_) => "map",

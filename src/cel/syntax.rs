@@ -5,19 +5,22 @@ use super::compile_error::{CompileError, TextPosition};
 /// Converts the parser's first error to a `CompileError`. `example_field` is a path that the message may show in
 /// `has(…)`.
 pub(crate) fn explain_syntax_error(text: &str, errors: &cel::ParseErrors, example_field: &str) -> CompileError {
-    let Some(error) = errors.errors.first() else { return CompileError::whole("it can't be read") };
+    let Some(error) = errors.errors.first() else { return CompileError::without_position("it can't be read") };
     let parser_message = error.msg.lines().next().unwrap_or_default();
     let parser_message = parser_message.strip_prefix("Syntax error: ").unwrap_or(parser_message);
     // The parser appends a list of all tokens that it expected, which is dropped as unhelpful.
     let parser_message = parser_message.split(" expecting ").next().unwrap_or_default().trim();
     let number = |number: isize| usize::try_from(number).ok().filter(|number| *number > 0);
     let at = number(error.pos.0).zip(number(error.pos.1.max(1)));
-    let at = at.and_then(|(line, column)| TextPosition::of_line(text, line, column));
+    let at = at.and_then(|(line, column)| TextPosition::from_line_and_column(text, line, column));
     let text_before_error: String = text.chars().take(at.map_or(0, |place| place.characters)).collect();
-    CompileError { at, what: format!("not valid CEL: {}", in_words(parser_message, &text_before_error, example_field)) }
+    CompileError {
+        at,
+        what: format!("not valid CEL: {}", rephrase_parser_message(parser_message, &text_before_error, example_field)),
+    }
 }
 
-fn in_words(parser_message: &str, text_before_error: &str, example_field: &str) -> String {
+fn rephrase_parser_message(parser_message: &str, text_before_error: &str, example_field: &str) -> String {
     if parser_message.contains("Recursion limit") {
         return "it is nested too deep".to_owned();
     }

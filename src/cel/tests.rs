@@ -3,24 +3,25 @@
 use serde_json::{Value, json};
 
 use super::{
-    Amounts, Expression, Field, FieldType, Language, NAME, Sample, Schema, field, nullable, unseen_as, unseen_with,
+    CelExpression, CelLanguage, CelSchema, FieldType, MAX_NAME_BYTES, QuantityFormat, SampleModel, SchemaField,
+    non_null_field, nullable_field, unknown_if_fact_is_unknown, unknown_if_value_equals,
 };
 
-const PARTS: &[Field] = &[
-    field("name", FieldType::Text(NAME), ""),
-    unseen_as("hidden", field("colour", FieldType::Text(NAME), "")),
-    nullable("weight", FieldType::Int, ""),
+const PARTS: &[SchemaField] = &[
+    non_null_field("name", FieldType::Text(MAX_NAME_BYTES), ""),
+    unknown_if_value_equals("hidden", non_null_field("colour", FieldType::Text(MAX_NAME_BYTES), "")),
+    nullable_field("weight", FieldType::Int, ""),
 ];
 
-const FIELDS: &[Field] = &[
-    nullable("size", FieldType::Int, ""),
-    unseen_with("size", nullable("unit", FieldType::Word, "")),
-    field("parts", FieldType::List(&FieldType::Object(PARTS), 8), ""),
+const FIELDS: &[SchemaField] = &[
+    nullable_field("size", FieldType::Int, ""),
+    unknown_if_fact_is_unknown("size", nullable_field("unit", FieldType::Keyword, "")),
+    non_null_field("parts", FieldType::List(&FieldType::Object(PARTS), 8), ""),
 ];
 
 struct Dozens;
 
-impl Amounts for Dozens {
+impl QuantityFormat for Dozens {
     fn parse(text: &str) -> Option<i64> {
         text.strip_suffix("dozen")?.parse::<i64>().ok().map(|dozens| dozens * 12)
     }
@@ -34,27 +35,28 @@ fn sample() -> Value {
     json!({"size": 24, "unit": "cm", "parts": [{"name": "lid", "colour": "red"}, {"name": "side", "colour": "hidden"}]})
 }
 
-fn language() -> Language {
-    Language::new::<Dozens>(Schema {
+fn language() -> CelLanguage {
+    CelLanguage::new::<Dozens>(CelSchema {
         variable: "box",
         fields: FIELDS,
         example: "box.size",
         hint: |name, names| format!("; not `{name}` but {}", names.join(" or ")),
-        samples: || vec![Sample { name: "that is full", model: sample(), unseen: Vec::new() }],
+        samples: || vec![SampleModel { name: "that is full", model: sample(), unseen: Vec::new() }],
     })
 }
 
 #[track_caller]
 fn assert_compile_error(text: &str, expected: &str) {
-    let error = Expression::condition(&language(), text).unwrap_err().to_string();
+    let error = CelExpression::compile_condition(&language(), text).unwrap_err().to_string();
     assert_eq!(error, expected, "{text}");
 }
 
 #[track_caller]
 fn assert_evaluates_to(text: &str, unseen: &[&str], expected: Result<bool, &str>) {
     let language = language();
-    let expression = Expression::condition(&language, text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    let answer = expression.holds(&language.context(&sample(), unseen));
+    let expression =
+        CelExpression::compile_condition(&language, text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let answer = expression.evaluate_to_bool(&language.build_evaluation_context(&sample(), unseen));
     assert_eq!(answer.map_err(|error| error.to_string()), expected.map_err(str::to_owned), "{text}");
 }
 

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::schema::{Field, FieldType, NAME, WORD};
+use super::schema::{FieldType, MAX_KEYWORD_BYTES, MAX_NAME_BYTES, SchemaField};
 
 /// The type of a CEL expression.
 #[derive(Debug, Clone, PartialEq)]
@@ -15,10 +15,10 @@ pub(crate) enum Type {
     Text(u64),
     Null,
     /// An integer or a string, which expressions may only compare for equality.
-    Either,
+    IntOrString,
     /// A list with this element type and at most this many elements.
     List(Box<Type>, u64),
-    Object(&'static [Field]),
+    Object(&'static [SchemaField]),
     /// A map whose values are strings of at most this many bytes.
     Map(u64),
     /// A value of the inner type, or null.
@@ -28,25 +28,29 @@ pub(crate) enum Type {
 }
 
 impl Type {
-    pub(crate) fn of_field(field: &Field) -> Self {
-        if field.nullable { Self::Nullable(Box::new(Self::of_kind(field.kind))) } else { Self::of_kind(field.kind) }
+    pub(crate) fn from_field(field: &SchemaField) -> Self {
+        if field.nullable {
+            Self::Nullable(Box::new(Self::from_field_type(field.kind)))
+        } else {
+            Self::from_field_type(field.kind)
+        }
     }
 
-    fn of_kind(kind: FieldType) -> Self {
+    fn from_field_type(kind: FieldType) -> Self {
         match kind {
             FieldType::Bool => Self::Bool,
             FieldType::Int => Self::Int,
             FieldType::Text(max_size) => Self::Text(max_size),
-            FieldType::Word => Self::Text(WORD),
-            FieldType::Either => Self::Either,
-            FieldType::List(element, max_size) => Self::List(Box::new(Self::of_kind(*element)), max_size),
+            FieldType::Keyword => Self::Text(MAX_KEYWORD_BYTES),
+            FieldType::IntOrString => Self::IntOrString,
+            FieldType::List(element, max_size) => Self::List(Box::new(Self::from_field_type(*element)), max_size),
             FieldType::Object(fields) => Self::Object(fields),
             FieldType::Map(max_size) => Self::Map(max_size),
         }
     }
 
     /// Returns the non-nullable form of this type.
-    pub(crate) fn known(self) -> Self {
+    pub(crate) fn without_null(self) -> Self {
         match self {
             Self::Nullable(inner) => *inner,
             inner => inner,
@@ -54,7 +58,7 @@ impl Type {
     }
 
     /// Returns the nullable form of this type.
-    pub(crate) fn or_null(self) -> Self {
+    pub(crate) fn into_nullable(self) -> Self {
         match self {
             Self::Null | Self::Nullable(_) => self,
             Self::Nothing => Self::Null,
@@ -67,47 +71,50 @@ impl Type {
     }
 
     /// Returns the type that covers the values of both types; `None` if they are incompatible.
-    pub(crate) fn join(self, other: Self) -> Option<Self> {
+    pub(crate) fn find_common_type(self, other: Self) -> Option<Self> {
         Some(match (self, other) {
             (Self::Nothing, ty) | (ty, Self::Nothing) => ty,
-            (Self::Null, ty) | (ty, Self::Null) => ty.or_null(),
-            (Self::Nullable(left), right) | (right, Self::Nullable(left)) => left.join(right.known())?.or_null(),
+            (Self::Null, ty) | (ty, Self::Null) => ty.into_nullable(),
+            (Self::Nullable(left), right) | (right, Self::Nullable(left)) => {
+                left.find_common_type(right.without_null())?.into_nullable()
+            }
             (Self::Text(left), Self::Text(right)) => Self::Text(left.max(right)),
             (Self::List(left, left_length), Self::List(right, right_length)) => {
-                Self::List(Box::new(left.join(*right)?), left_length.max(right_length))
+                Self::List(Box::new(left.find_common_type(*right)?), left_length.max(right_length))
             }
-            (Self::Either, Self::Int | Self::Text(_) | Self::Either) | (Self::Int | Self::Text(_), Self::Either) => {
-                Self::Either
-            }
-            (Self::Int, Self::Text(_)) | (Self::Text(_), Self::Int) => Self::Either,
+            (Self::IntOrString, Self::Int | Self::Text(_) | Self::IntOrString)
+            | (Self::Int | Self::Text(_), Self::IntOrString) => Self::IntOrString,
+            (Self::Int, Self::Text(_)) | (Self::Text(_), Self::Int) => Self::IntOrString,
             (left, right) if left == right => left,
             _ => return None,
         })
     }
 
     /// Returns true if `==` between values of these two types can ever be true.
-    pub(crate) fn is_comparable(&self, other: &Self) -> bool {
+    pub(crate) fn can_ever_equal(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Nullable(left), right) | (right, Self::Nullable(left)) => {
-                matches!(right, Self::Null) || left.is_comparable(&right.clone().known())
+                matches!(right, Self::Null) || left.can_ever_equal(&right.clone().without_null())
             }
             (Self::Null | Self::Nothing, _) | (_, Self::Null | Self::Nothing) => true,
             (Self::Object(_) | Self::Map(_), _) | (_, Self::Object(_) | Self::Map(_)) => false,
-            (Self::Either, ty) | (ty, Self::Either) => matches!(ty, Self::Either | Self::Int | Self::Text(_)),
+            (Self::IntOrString, ty) | (ty, Self::IntOrString) => {
+                matches!(ty, Self::IntOrString | Self::Int | Self::Text(_))
+            }
             (left, right) if left.is_number() && right.is_number() => true,
-            (Self::List(left, _), Self::List(right, _)) => left.is_comparable(right),
+            (Self::List(left, _), Self::List(right, _)) => left.can_ever_equal(right),
             (left, right) => std::mem::discriminant(left) == std::mem::discriminant(right),
         }
     }
 
     /// Returns the cost of copying or comparing a value, in interpreter steps. Objects are shared, so they cost one
     /// step.
-    pub(crate) fn weight(&self) -> u64 {
+    pub(crate) fn copy_or_compare_cost(&self) -> u64 {
         match self {
             Self::Text(max_size) => 1 + max_size / 64,
-            Self::Either => Self::Text(NAME).weight(),
-            Self::List(inner, max_size) => max_size.saturating_mul(inner.weight()).saturating_add(1),
-            Self::Nullable(inner) => inner.weight(),
+            Self::IntOrString => Self::Text(MAX_NAME_BYTES).copy_or_compare_cost(),
+            Self::List(inner, max_size) => max_size.saturating_mul(inner.copy_or_compare_cost()).saturating_add(1),
+            Self::Nullable(inner) => inner.copy_or_compare_cost(),
             _ => 1,
         }
     }
@@ -121,7 +128,7 @@ impl fmt::Display for Type {
             Self::Double => formatter.write_str("double"),
             Self::Text(_) => formatter.write_str("string"),
             Self::Null => formatter.write_str("null"),
-            Self::Either => formatter.write_str("int or string"),
+            Self::IntOrString => formatter.write_str("int or string"),
             Self::List(inner, _) if **inner == Self::Nothing => formatter.write_str("empty list"),
             Self::List(inner, _) => write!(formatter, "list of {inner}"),
             Self::Object(_) => formatter.write_str("object"),

@@ -13,39 +13,44 @@ use cel::common::types::{CelBool, CelInt, CelList, CelMap, CelMapKey, CelNull, C
 use cel::common::value::{CowVal, Val};
 use serde_json::Value;
 
-use super::schema::{Field, FieldType, NAME, WORD};
+use super::schema::{FieldType, MAX_KEYWORD_BYTES, MAX_NAME_BYTES, SchemaField};
 
 static NULL: Value = Value::Null;
 
 /// Converts the model to the value of the CEL variable, without the fields that depend on one of the `unknown_facts`.
-pub(crate) fn model_value<'v>(fields: &'static [Field], model: &'v Value, unknown_facts: &[&str]) -> Box<dyn Val + 'v> {
+pub(crate) fn convert_model_to_cel_value<'v>(
+    fields: &'static [SchemaField],
+    model: &'v Value,
+    unknown_facts: &[&str],
+) -> Box<dyn Val + 'v> {
     let seen = fields.iter().filter(|field| !unknown_facts.contains(&field.fact()));
-    let fields = seen.filter_map(|field| Some((CelMapKey::String(field.name.into()), of_field(field, model)?)));
+    let fields = seen
+        .filter_map(|field| Some((CelMapKey::String(field.name.into()), convert_field_to_cel_value(field, model)?)));
     let fields: HashMap<CelMapKey<'v>, Box<dyn Val + 'v>> = fields.collect();
     Box::new(Root(Arc::new(CelMap::from(fields))))
 }
 
 /// Converts one field of a JSON object to a CEL value; `None` if the field is unknown or exceeds its maximum size.
-fn of_field<'v>(field: &Field, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
+fn convert_field_to_cel_value<'v>(field: &SchemaField, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
     let json = object.get(field.name).unwrap_or(&NULL);
-    if field.unseen_word.is_some_and(|marker| json == marker) {
+    if field.unknown_marker.is_some_and(|marker| json == marker) {
         return None;
     }
     if field.nullable && matches!(field.kind, FieldType::Object(_)) && !json.is_object() {
         return Some(Box::new(CelNull));
     }
-    of_kind(field.kind, json).filter(|value| field.nullable || !is_null(value.as_ref()))
+    convert_json_to_cel_value(field.kind, json).filter(|value| field.nullable || !is_null(value.as_ref()))
 }
 
-fn of_kind(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
+fn convert_json_to_cel_value(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
     Some(match kind {
         FieldType::Object(fields) => Box::new(Object { members: Members::Fields(fields), json }),
         FieldType::Map(max_size) => Box::new(Object { members: Members::Texts(max_size), json }),
         FieldType::List(element_type, max_size) => match json.as_array() {
-            Some(entries) if is_longer(entries.len(), max_size) => return None,
+            Some(entries) if exceeds_max_size(entries.len(), max_size) => return None,
             Some(entries) => {
                 let entries: Option<Vec<Box<dyn Val + '_>>> =
-                    entries.iter().map(|entry| of_kind(*element_type, entry)).collect();
+                    entries.iter().map(|entry| convert_json_to_cel_value(*element_type, entry)).collect();
                 // An element of the wrong type has been converted to null, and is dropped from the list.
                 let entries = entries?.into_iter().filter(|entry| !is_null(entry.as_ref())).collect::<Vec<_>>();
                 Box::new(CelList::from(entries))
@@ -53,16 +58,18 @@ fn of_kind(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
             None => Box::new(CelNull),
         },
         FieldType::Text(max_size) => match json.as_str() {
-            Some(text) if is_longer(text.len(), max_size) => return None,
+            Some(text) if exceeds_max_size(text.len(), max_size) => return None,
             Some(text) => Box::new(CelString::from(text)),
             None => Box::new(CelNull),
         },
-        FieldType::Word => match json.as_str().filter(|text| is_word(text)) {
+        FieldType::Keyword => match json.as_str().filter(|text| is_short_lowercase_keyword(text)) {
             Some(text) => Box::new(CelString::from(text)),
             None => Box::new(CelNull),
         },
-        FieldType::Either if json.is_string() => return of_kind(FieldType::Text(NAME), json),
-        FieldType::Int | FieldType::Either => match json.as_i64().or_else(|| json.as_u64().map(|_| i64::MAX)) {
+        FieldType::IntOrString if json.is_string() => {
+            return convert_json_to_cel_value(FieldType::Text(MAX_NAME_BYTES), json);
+        }
+        FieldType::Int | FieldType::IntOrString => match json.as_i64().or_else(|| json.as_u64().map(|_| i64::MAX)) {
             Some(number) => Box::new(CelInt::from(number)),
             None => Box::new(CelNull),
         },
@@ -77,12 +84,13 @@ fn is_null(value: &dyn Val) -> bool {
     value.downcast_ref::<CelNull>().is_some()
 }
 
-fn is_longer(length: usize, max_size: u64) -> bool {
+fn exceeds_max_size(length: usize, max_size: u64) -> bool {
     u64::try_from(length).is_ok_and(|length| length > max_size)
 }
 
-fn is_word(text: &str) -> bool {
-    !is_longer(text.len(), WORD) && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
+fn is_short_lowercase_keyword(text: &str) -> bool {
+    !exceeds_max_size(text.len(), MAX_KEYWORD_BYTES)
+        && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }
 
 /// The top-level CEL variable. It is behind an `Arc` because the interpreter copies the values that it loops over.
@@ -114,20 +122,21 @@ struct Object<'v> {
 
 #[derive(Debug, Clone, Copy)]
 enum Members {
-    Fields(&'static [Field]),
+    Fields(&'static [SchemaField]),
     /// A map with arbitrary keys, whose values are strings of at most this many bytes.
     Texts(u64),
 }
 
 impl<'v> Object<'v> {
-    fn read(self, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError> {
+    fn read_member(self, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError> {
         let name = key.downcast_ref::<CelString>().map(CelString::inner).unwrap_or_default();
         let value = match self.members {
-            Members::Fields(fields) => {
-                fields.iter().find(|field| field.name == name).and_then(|field| of_field(field, self.json))
-            }
+            Members::Fields(fields) => fields
+                .iter()
+                .find(|field| field.name == name)
+                .and_then(|field| convert_field_to_cel_value(field, self.json)),
             Members::Texts(max_bytes) => match self.json.get(name).unwrap_or(&NULL) {
-                text @ (Value::String(_) | Value::Null) => of_kind(FieldType::Text(max_bytes), text),
+                text @ (Value::String(_) | Value::Null) => convert_json_to_cel_value(FieldType::Text(max_bytes), text),
                 _ => None,
             },
         };
@@ -140,14 +149,14 @@ impl Indexer for Object<'_> {
     where
         Self: 'w,
     {
-        self.read(key).map(CowVal::Owned)
+        self.read_member(key).map(CowVal::Owned)
     }
 
     fn steal<'w>(self: Box<Self>, key: &dyn Val) -> Result<Box<dyn Val + 'w>, ExecutionError>
     where
         Self: 'w,
     {
-        self.read(key).map(|value| value as Box<dyn Val + 'w>)
+        self.read_member(key).map(|value| value as Box<dyn Val + 'w>)
     }
 }
 

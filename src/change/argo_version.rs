@@ -20,7 +20,8 @@ pub(super) fn warn_if_deleted_application_relies_on_delete_option(
 ) -> Option<String> {
     let is_spared = deployers.chain.iter().any(|owner| {
         relies_on_delete_option(owner.object())
-            && new.owners.list_namesakes(*owner).len() < old.owners.list_namesakes(*owner).len()
+            && new.owners.list_with_same_kind_and_name(*owner).len()
+                < old.owners.list_with_same_kind_and_name(*owner).len()
     });
     is_spared.then(|| DELETE_OPTION_WARNING.to_owned())
 }
@@ -54,7 +55,8 @@ pub(super) fn warn_if_removal_relies_on_sync_options(
     old: &ProjectState,
     new: &ProjectState,
 ) -> Option<String> {
-    let stays = deployers.chain.first().is_some_and(|owner| !new.owners.list_namesakes(*owner).is_empty());
+    let stays =
+        deployers.chain.first().is_some_and(|owner| !new.owners.list_with_same_kind_and_name(*owner).is_empty());
     if stays && is_argo_with_pruning_disabled(deployers.apply_settings()) {
         return Some(PRUNE_OPTION_WARNING.to_owned());
     }

@@ -30,7 +30,7 @@ impl<'a> DeployedWorkload<'a> {
         if shared < other.deployers.chain.len() || shared == self.deployers.chain.len() {
             return false;
         }
-        let sources = side.owners.list_sources(self.workload.set());
+        let sources = side.owners.list_source_files(self.workload.manifest_set());
         self.file == other.file
             || sources.iter().any(|file| side.display_path_in_working_tree(&file.to_string_lossy()) == other.file)
     }
@@ -40,7 +40,7 @@ impl<'a> DeployedWorkload<'a> {
         old: &ProjectState,
         new: &ProjectState<'a>,
     ) -> Option<Box<Undeployment<'a>>> {
-        Undeployment::detect_for_workload(&self.deployers, self.workload.resource(), old, new).map(Box::new)
+        Undeployment::detect_for_workload(&self.deployers, self.workload.written_object(), old, new).map(Box::new)
     }
 }
 
@@ -53,7 +53,7 @@ pub(super) fn list_deployed_workloads<'a>(side: &'a ProjectState<'a>) -> Vec<Dep
     for (index, workload) in
         side.workloads.iter().enumerate().filter(|(_, workload)| !is_twin_of_another_component(workload))
     {
-        for deployers in DeployerChain::list_for_file(workload.set(), workload.file(), side) {
+        for deployers in DeployerChain::list_for_file(workload.manifest_set(), workload.file(), side) {
             let top = deployers.chain.last().map(|top| side.display_deployer_folder(*top)).unwrap_or_default();
             let file = side.display_environment_file(workload);
             all.push(DeployedWorkload {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::side::ProjectState;
 use crate::kubernetes::{array_at, may_be_same_namespace, text_at};
-use crate::manifests::{InstalledRelease, ManifestSet, Owner};
+use crate::manifests::{DeployingObject, InstalledRelease, ManifestSet};
 use crate::rules::{ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Teardown, TeardownCause};
 
 const HELM_RELEASE_GROUP: &str = "helm.toolkit.fluxcd.io";
@@ -17,14 +17,18 @@ const HELM_RELEASE_GROUP: &str = "helm.toolkit.fluxcd.io";
 pub(super) struct DeployerChain<'a> {
     pub(super) release: Option<InstalledRelease>,
     /// The object that deploys the workload, such as a HelmRelease, then the object that deploys that one, and so on.
-    pub(super) chain: Vec<Owner<'a>>,
+    pub(super) chain: Vec<DeployingObject<'a>>,
 }
 
 impl<'a> DeployerChain<'a> {
     /// Lists each chain that deploys `file`. The result is never empty.
     pub(super) fn list_for_file(set: &ManifestSet, file: &str, side: &ProjectState<'a>) -> Vec<Self> {
-        let release = side.owners.find_release(set);
-        side.owners.list_chains(set, file).into_iter().map(|chain| Self { release: release.clone(), chain }).collect()
+        let release = side.owners.find_release_that_rendered(set);
+        side.owners
+            .list_deployment_chains(set, file)
+            .into_iter()
+            .map(|chain| Self { release: release.clone(), chain })
+            .collect()
     }
 
     fn without_direct_deployer(&self) -> Self {
@@ -33,7 +37,7 @@ impl<'a> DeployerChain<'a> {
 
     /// Counts the objects at the start of both chains that have the same names.
     pub(super) fn count_common_prefix(&self, other: &DeployerChain) -> usize {
-        self.chain.iter().zip(&other.chain).take_while(|(own, other)| own.is_namesake(**other)).count()
+        self.chain.iter().zip(&other.chain).take_while(|(own, other)| own.has_same_kind_and_name(**other)).count()
     }
 
     pub(super) fn apply_settings(&self) -> DeployOptions {
@@ -46,15 +50,20 @@ impl<'a> DeployerChain<'a> {
 
     /// Returns the apply settings for a removed workload. If its GitOps object is removed too, pruning is off.
     pub(super) fn apply_settings_for_removed_workload(&self, new: &ProjectState) -> DeployOptions {
-        let is_gone = self.chain.first().is_some_and(|owner| new.owners.list_namesakes(*owner).is_empty());
+        let is_gone =
+            self.chain.first().is_some_and(|owner| new.owners.list_with_same_kind_and_name(*owner).is_empty());
         if is_gone { DeployOptions { prunes: Some(false), ..self.apply_settings() } } else { self.apply_settings() }
     }
 
     /// Finds the ApplicationSet that no longer generates the workload's Application.
-    pub(super) fn find_application_set_that_dropped_application(&self, new: &ProjectState) -> Option<Owner<'a>> {
+    pub(super) fn find_application_set_that_dropped_application(
+        &self,
+        new: &ProjectState,
+    ) -> Option<DeployingObject<'a>> {
         let owner = *self.chain.first().filter(|owner| owner.document.name.kind == "ApplicationSet")?;
         let name = text_at(self.release.as_ref()?.application.as_deref()?, "/metadata/name");
-        let mut applications = new.owners.list_releases().into_iter().filter_map(|release| release.application);
+        let mut applications =
+            new.owners.list_installed_releases().into_iter().filter_map(|release| release.application);
         applications.all(|application| text_at(&application, "/metadata/name") != name).then_some(owner)
     }
 }
@@ -101,7 +110,8 @@ fn find_cascading_deletion_by_direct_deployer(
     let DeployOptions { tool, prunes, .. } = read_apply_settings(object);
     let parent = old_chain.without_direct_deployer().apply_settings();
     // Objects are counted, because another environment may have an object of the same name.
-    let is_deleted = new.owners.list_namesakes(owner).len() < old.owners.list_namesakes(owner).len()
+    let is_deleted = new.owners.list_with_same_kind_and_name(owner).len()
+        < old.owners.list_with_same_kind_and_name(owner).len()
         || (tool == DeployTool::Helm && !new_chain.chain.is_empty());
     let takes_objects_along = if is_deleted {
         parent.prunes != Some(false) && !parent.tool.keeps_object_when_pruning(object) && deletion_cascades(object)
@@ -116,7 +126,7 @@ fn find_cascading_deletion_by_direct_deployer(
 /// Finds the deletion of an Application that its ApplicationSet no longer generates.
 pub(super) fn find_deletion_of_dropped_application(old_chain: &DeployerChain, new: &ProjectState) -> Option<Teardown> {
     let owner = old_chain.find_application_set_that_dropped_application(new)?;
-    let set = new.owners.list_namesakes(owner).first()?.object();
+    let set = new.owners.list_with_same_kind_and_name(owner).first()?.object();
     if matches!(text_at(set, "/spec/syncPolicy/applicationsSync"), "create-only" | "create-update")
         || !deletion_cascades(owner.object())
     {

@@ -108,7 +108,7 @@ pub(super) fn list_changed_objects(
             // The API server treats some empty fields as different from missing fields, and rejects such an update.
             places.extend(list_refused_changes(old_object, new_object).into_iter().map(|refused| refused.at));
         }
-        places.retain(|place| !random.is_random_field(new.set(), old_object, new_object, place));
+        places.retain(|place| !random.is_random_field(new.manifest_set(), old_object, new_object, place));
         if !places.is_empty() {
             changed.push(ChangedObject {
                 name: name.clone(),
@@ -118,11 +118,12 @@ pub(super) fn list_changed_objects(
             });
         }
     };
-    compare(new.name(), old.resource(), new.resource());
+    compare(new.name(), old.written_object(), new.written_object());
     let mut seen = BTreeSet::new();
     for name in new_scene.list_related_object_refs().into_iter().chain(old_scene.list_related_object_refs()) {
-        let is_made_by_operator =
-            [old, new].iter().any(|side| side.component().is_some_and(|component| component.makes(&name)));
+        let is_made_by_operator = [old, new]
+            .iter()
+            .any(|side| side.component().is_some_and(|component| component.has_generated_object(&name)));
         if !is_made_by_operator && seen.insert((name.kind.clone(), name.name.clone())) {
             let old_object = old_scene.find_own_version_of_object(&name).unwrap_or(&Value::Null);
             compare(&name, old_object, new_scene.find_own_version_of_object(&name).unwrap_or(&Value::Null));

@@ -45,10 +45,10 @@ pub(crate) fn judge_edit(
     let transition =
         Transition { rolls_out: update.triggers_rollout(), changed_secrets: secrets, ..Transition::default() };
     let before = WorkloadBeforeChange { transition: Some(&transition), ..to_state_before_change(old) };
-    let harms = new.decide_with(policies, |policies, component| {
-        judge_manifest_change(policies, component, before, new.manifests())
+    let harms = new.judge_in_detail_with(policies, |policies, component| {
+        judge_manifest_change(policies, component, before, new.inventory_without_operator_objects())
     });
-    let mut change = update.build_change_entry(new.anchor_file().to_owned(), before, &harms);
+    let mut change = update.build_change_entry(new.source_file().to_owned(), before, &harms);
     let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
     if overlaps {
         change.notes.push("its rolling update puts two servers on one folder".to_owned());
@@ -70,8 +70,8 @@ pub(crate) fn list_new_findings(
     new: &ManifestWorkload,
     policies: &Policies,
 ) -> Vec<DetailedFinding> {
-    let mut findings = new.decide(policies);
-    drop_and_count_preexisting_findings(&mut findings, &old.decide(policies), &old.workload, &new.workload);
+    let mut findings = new.judge_in_detail(policies);
+    drop_and_count_preexisting_findings(&mut findings, &old.judge_in_detail(policies), &old.workload, &new.workload);
     findings
 }
 

@@ -38,12 +38,12 @@ pub(super) fn find_moved_services_and_clients(
 }
 
 fn count_service_definitions(side: &ProjectState, service: &ObjectRef) -> usize {
-    let defining_sets = side.project.sets().filter(|set| set.object(service).found().is_some());
+    let defining_sets = side.project.manifest_sets().filter(|set| set.object(service).found().is_some());
     let components = side.workloads.iter().filter_map(ManifestWorkload::component);
-    defining_sets.count() + components.filter(|component| component.makes(service)).count()
+    defining_sets.count() + components.filter(|component| component.has_generated_object(service)).count()
 }
 
 fn list_service_clients(side: &ProjectState, service: &ObjectRef) -> Vec<Arc<Value>> {
     let key = format_service_key(&service.namespace, &service.name);
-    side.project.sets().filter_map(|set| set.clients().get(&key)).flatten().cloned().collect()
+    side.project.manifest_sets().filter_map(|set| set.client_index().get(&key)).flatten().cloned().collect()
 }

@@ -230,15 +230,15 @@ fn judge_updated_workload(
         changed_secrets: secrets,
         dropped_objects: dropped,
     };
-    let elsewhere = elsewhere::find_moved_services_and_clients(old_workload, workload.set(), old, new);
+    let elsewhere = elsewhere::find_moved_services_and_clients(old_workload, workload.manifest_set(), old, new);
     let before = WorkloadBeforeChange {
         other_releases: Some(&elsewhere),
         transition: Some(&transition),
         ..to_state_before_change(old_workload)
     };
     let stricter_policies = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
-    let harms = workload.decide_with(stricter_policies.unwrap_or(new.policies), |policies, component| {
-        judge_manifest_change(policies, component, before, workload.manifests())
+    let harms = workload.judge_in_detail_with(stricter_policies.unwrap_or(new.policies), |policies, component| {
+        judge_manifest_change(policies, component, before, workload.inventory_without_operator_objects())
     });
     let under_old_purpose = stricter_policies.map(|policies| {
         [old_workload, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat())
@@ -283,8 +283,11 @@ fn judge_no_longer_deployed_workload(
     old: &ProjectState,
     new: &ProjectState,
 ) -> PairOutcome {
-    let remaining_objects =
-        new.owners.gather(withdrawal.surviving_deployer, new.project, &removed.workload.name().namespace);
+    let remaining_objects = new.owners.collect_deployed_objects(
+        withdrawal.surviving_deployer,
+        new.project,
+        &removed.workload.name().namespace,
+    );
     let transition =
         Transition { applier: withdrawal.applier, teardown: withdrawal.teardown.clone(), ..Transition::default() };
     // No clients from other environments are passed, because their files may no longer be deployed either.
@@ -316,7 +319,7 @@ fn judge_removal_against_remaining_objects(
         transition: Some(transition),
         ..to_state_before_change(workload)
     };
-    let harms = workload.decide_with(old.policies, |policies, component| {
+    let harms = workload.judge_in_detail_with(old.policies, |policies, component| {
         judge_manifest_change(policies, component, before, remaining_objects)
     });
     PairOutcome {

@@ -18,18 +18,18 @@ pub(super) fn find_removed_or_weakened_purpose(
     old: &ProjectState,
     new: &ProjectState,
 ) -> Option<LostPurpose> {
-    let purpose = old_workload.purpose(old.own_policies)?;
+    let purpose = old_workload.find_purpose(old.own_policies)?;
     if !purpose.is_declared() {
         return None;
     }
-    let note = match new_workload.purpose(new.own_policies) {
+    let note = match new_workload.find_purpose(new.own_policies) {
         Some(new_purpose) if new_purpose.is_declared() && new_purpose.value >= purpose.value => return None,
         Some(new_purpose) if new_purpose.is_declared() => {
             format!("its declared purpose changes from {} to {}", purpose.value, new_purpose.value)
         }
         _ => format!("its declared purpose {} is taken away", purpose.value),
     };
-    if !purpose.keeps_keys() {
+    if !purpose.is_queue_or_store() {
         return Some(LostPurpose { note, policies: None });
     }
     let declaration = PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() };

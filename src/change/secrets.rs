@@ -50,7 +50,7 @@ pub(super) fn list_changed_secrets(
         let is_secret = old_source["kind"] == "Secret" && new_source["kind"] == "Secret";
         let mut keys = list_changed_secret_keys(&to_comparable_secret(old_source), &to_comparable_secret(new_source));
         let count = keys.len();
-        keys.retain(|key| !random_places.is_random_field(new.set(), old_source, new_source, &key.at));
+        keys.retain(|key| !random_places.is_random_field(new.manifest_set(), old_source, new_source, &key.at));
         let is_only_random = keys.is_empty() && count > 0;
         let is_plain = is_secret && new_source.get("sops").is_none();
         let effect = match keys.iter().filter_map(|key| classify_changed_key(&references, key)).max() {

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use crate::manifests::{
-    BaseCheckout, ManifestSet, ManifestWorkload, MessageLevel, Owner, Owners, Project, name_from_here,
+    BaseCheckout, DeployingObject, DeployingObjects, ManifestSet, ManifestWorkload, MessageLevel, Project,
+    make_relative_to_working_dir,
 };
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -13,7 +14,7 @@ pub(crate) struct ProjectState<'a> {
     pub(super) policies: &'a Policies,
     /// `policies` with the purposes from this state's own plimsoll.toml, if the run reads its settings from elsewhere.
     pub(super) own_policies: &'a Policies,
-    pub(super) owners: Owners<'a>,
+    pub(super) owners: DeployingObjects<'a>,
     pub(super) workloads: Vec<ManifestWorkload<'a>>,
     /// The inputs that may contain a Redis, but were not read or rendered.
     pub(super) unjudged: Vec<Diagnostic>,
@@ -32,14 +33,18 @@ impl<'a> ProjectState<'a> {
             project,
             policies,
             own_policies: policies,
-            owners: Owners::read(project),
+            owners: DeployingObjects::from_project(project),
             workloads,
             unjudged: Vec::new(),
             checkout,
         };
-        for gap in project.list_gaps() {
+        for gap in project.list_coverage_gaps() {
             // Advice is omitted for another checkout, because the settings can't refer to a file there.
-            side.add_unjudged_input(if checkout.is_some() { gap.diagnostic } else { gap.advise() });
+            side.add_unjudged_input(if checkout.is_some() {
+                gap.diagnostic
+            } else {
+                gap.into_diagnostic_with_advice()
+            });
         }
         side
     }
@@ -48,8 +53,8 @@ impl<'a> ProjectState<'a> {
     /// release may have run a server.
     pub(super) fn mark_failed_releases_as_unjudged(&mut self, other: &ProjectState) {
         let (own, others) = (&self.project.unjudged, &other.project.unjudged);
-        for (title, input) in own.list_doubtful_releases() {
-            if own.count_releases(title) > others.count_releases(title) {
+        for (title, input) in own.list_releases_that_only_mention_redis() {
+            if own.count_redis_inputs_with_title(title) > others.count_redis_inputs_with_title(title) {
                 self.add_unjudged_input(input.clone());
             }
         }
@@ -58,8 +63,8 @@ impl<'a> ProjectState<'a> {
     fn add_unjudged_input(&mut self, mut input: Diagnostic) {
         input.file = input.file.map(|file| self.display_path_in_working_tree(&file).into());
         if let Some(checkout) = self.checkout.filter(|checkout| checkout.is_temporary) {
-            input.message = checkout.rename_paths_in(&input.message);
-            input.help = input.help.map(|help| match checkout.rename_paths_in(&help) {
+            input.message = checkout.replace_base_paths_with_working_tree_paths(&input.message);
+            input.help = input.help.map(|help| match checkout.replace_base_paths_with_working_tree_paths(&help) {
                 renamed if renamed == help => help,
                 renamed => format!("check that revision out, and {renamed}"),
             });
@@ -73,26 +78,28 @@ impl<'a> ProjectState<'a> {
 
     /// Returns the path that identifies a workload's environment: its overlay, release or chart, or else its own file.
     pub(super) fn display_environment_file(&self, workload: &ManifestWorkload) -> String {
-        self.display_path_in_working_tree(workload.anchor_file())
+        self.display_path_in_working_tree(workload.source_file())
     }
 
     /// Returns the folder of a deployer, such as an Argo CD Application. The folder distinguishes deployers that have
     /// the same name in different clusters.
-    pub(super) fn display_deployer_folder(&self, deployer: Owner) -> String {
+    pub(super) fn display_deployer_folder(&self, deployer: DeployingObject) -> String {
         Path::new(&self.display_path_in_working_tree(&deployer.document.file)).with_file_name("").display().to_string()
     }
 
     pub(super) fn display_path_in_working_tree(&self, file: &str) -> String {
         let file = Path::new(file);
-        let named = self.checkout.and_then(|checkout| checkout.name_in_working_tree(file));
-        named.unwrap_or_else(|| name_from_here(file)).display().to_string()
+        let named = self.checkout.and_then(|checkout| checkout.to_working_tree_path(file));
+        named.unwrap_or_else(|| make_relative_to_working_dir(file)).display().to_string()
     }
 
     /// Returns the manifests rendered from `file`, or the plain manifests if `file` has no rendering.
     pub(super) fn find_manifests_for_file(&self, file: &str) -> &'a ManifestSet {
         let mut renderings = self.project.renderings.iter();
         renderings
-            .find(|set| set.anchor_file().is_some_and(|anchor| self.display_path_in_working_tree(anchor) == file))
+            .find(|set| {
+                set.rendering_source_file().is_some_and(|anchor| self.display_path_in_working_tree(anchor) == file)
+            })
             .unwrap_or(&self.project.plain)
     }
 
@@ -112,10 +119,13 @@ pub(super) fn warn_if_update_used_substitute_chart(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
 ) -> Option<Diagnostic> {
-    if old.assuming() == new.assuming() {
+    if old.format_rendering_assumptions() == new.format_rendering_assumptions() {
         return None;
     }
-    let assumption_text = [new, old].into_iter().find(|workload| workload.has_stand_in())?.assuming()?;
+    let assumption_text = [new, old]
+        .into_iter()
+        .find(|workload| workload.is_rendered_with_substitute_chart())?
+        .format_rendering_assumptions()?;
     Some(make_substitute_chart_diagnostic(new, &assumption_text))
 }
 
@@ -127,9 +137,11 @@ pub(super) fn warn_if_old_state_used_substitute_chart(
     new: &ProjectState,
 ) -> Option<Diagnostic> {
     let file = new.display_environment_file(created);
-    let kept = [created.set(), new.find_manifests_for_file(&file)].map(|set| created.list_stand_ins_in(set)).concat();
+    let kept = [created.manifest_set(), new.find_manifests_for_file(&file)]
+        .map(|set| created.list_substitute_chart_assumptions(set))
+        .concat();
     let assumption = created
-        .list_stand_ins_in(old.find_manifests_for_file(&file))
+        .list_substitute_chart_assumptions(old.find_manifests_for_file(&file))
         .into_iter()
         .find(|assumption| !kept.contains(assumption))?;
     Some(make_substitute_chart_diagnostic(created, &format!("assuming {assumption}")))
@@ -137,5 +149,5 @@ pub(super) fn warn_if_old_state_used_substitute_chart(
 
 fn make_substitute_chart_diagnostic(new: &ManifestWorkload, assumption_text: &str) -> Diagnostic {
     let message = format!("its chart changes, but one side is rendered {assumption_text}");
-    Diagnostic::of_file(new.anchor_file(), message).with_help("pass --allow-download, or both versions with --charts")
+    Diagnostic::of_file(new.source_file(), message).with_help("pass --allow-download, or both versions with --charts")
 }

@@ -4,12 +4,12 @@ use serde_json::Value;
 
 use super::deployers::{DeployerChain, deletion_cascades, read_apply_settings};
 use super::side::ProjectState;
-use crate::manifests::Owner;
+use crate::manifests::DeployingObject;
 use crate::rules::{DeployOptions, Teardown, TeardownCause};
 
 pub(super) struct Undeployment<'a> {
     /// The workload's nearest deployer that is still deployed, in its state after the change.
-    pub(super) surviving_deployer: Option<Owner<'a>>,
+    pub(super) surviving_deployer: Option<DeployingObject<'a>>,
     /// The tool and the prune setting of the surviving deployer.
     pub(super) applier: DeployOptions,
     /// The deletion of a parent deployer that removes the workload; `None` if the surviving deployer prunes the
@@ -58,27 +58,27 @@ impl<'a> Undeployment<'a> {
 /// Finds the version of an old deployer after the change. It must be deployed by `parent` or, without a parent, have a
 /// unique name or be in the same folder.
 fn find_deployer_after_change<'a>(
-    old_deployer: Owner,
-    parent: Option<Owner<'a>>,
+    old_deployer: DeployingObject,
+    parent: Option<DeployingObject<'a>>,
     old: &ProjectState,
     new: &ProjectState<'a>,
-) -> Option<Owner<'a>> {
-    let namesakes = new.owners.list_namesakes(old_deployer);
-    let is_unique = namesakes.len() == 1 && old.owners.list_namesakes(old_deployer).len() == 1;
+) -> Option<DeployingObject<'a>> {
+    let namesakes = new.owners.list_with_same_kind_and_name(old_deployer);
+    let is_unique = namesakes.len() == 1 && old.owners.list_with_same_kind_and_name(old_deployer).len() == 1;
     namesakes.into_iter().find(|other| match parent {
-        Some(parent) => new.owners.list_above(*other).contains(&parent),
+        Some(parent) => new.owners.list_deployers_of_object(*other).contains(&parent),
         None => is_unique || new.display_deployer_folder(*other) == old.display_deployer_folder(old_deployer),
     })
 }
 
 /// Returns true if the change adds a deployer whose folders are unknown, for example because its path has a variable.
 fn adds_deployer_with_unknown_path(old: &ProjectState, new: &ProjectState) -> bool {
-    new.owners.list().iter().any(|owner| {
+    new.owners.list_all().iter().any(|owner| {
         matches!(owner.document.name.kind.as_str(), "Kustomization" | "ApplicationSet")
             && !owner.has_folder
             && old
                 .owners
-                .list_namesakes(*owner)
+                .list_with_same_kind_and_name(*owner)
                 .iter()
                 .all(|earlier| earlier.object()["spec"] != owner.object()["spec"])
     })

@@ -7,7 +7,7 @@ use std::path::Path;
 use crate::kubernetes::Place;
 use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file};
 use crate::report::{ExcerptRequest, Excerpts, extract_source_excerpts};
-use crate::yaml::{Location, decode};
+use crate::yaml::{Location, decode_file};
 
 /// The source lines to read, grouped by file, so that each file is read once.
 #[derive(Default)]
@@ -48,9 +48,9 @@ impl<'a> ExcerptSourceFile<'a> {
         let (workload, place) = self.place;
         let path = Path::new(self.name);
         if self.name != STDIN && path.is_file() {
-            return Some(decode(read_file(path).ok()?).ok()?.0.into());
+            return Some(decode_file(read_file(path).ok()?).ok()?.0.into());
         }
         // Standard input and pipes can be read only once, so the text that was kept in memory is used.
-        workload.held_text(place).map(Cow::Borrowed)
+        workload.in_memory_file_text(place).map(Cow::Borrowed)
     }
 }

@@ -6,9 +6,9 @@ use super::edits::list_text_edits_per_finding;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::note_actions_under_newer_rulesets;
 use crate::engine::{self, DetailedFinding};
-use crate::impact::measure_creation;
+use crate::impact::measure_memory_requests_added_at_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
-use crate::manifests::{ManifestWorkload, locate_in_manifests};
+use crate::manifests::{ManifestWorkload, locate_places_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes, ruleset};
@@ -45,7 +45,7 @@ pub(crate) fn add_workloads_to_report(
 ) {
     report.ruleset = policies.newest_ruleset();
     if matches!(detail, SourceDetail::Edits | SourceDetail::All) {
-        report.namespaces.extend(measure_creation(policies, &workloads, &findings));
+        report.namespaces.extend(measure_memory_requests_added_at_creation(policies, &workloads, &findings));
     }
     let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(into_checked_findings).collect();
     note_actions_under_newer_rulesets(&mut findings, &workloads, policies);
@@ -61,7 +61,7 @@ pub(crate) fn add_workloads_to_report(
 
     for JudgedWorkload { workload, findings, .. } in judged_workloads {
         let spot = locations.next().flatten();
-        let purpose = workload.purpose(policies);
+        let purpose = workload.find_purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         report.has_ignored_purpose |=
             purpose.is_some() && !ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
@@ -71,7 +71,7 @@ pub(crate) fn add_workloads_to_report(
             located.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..finding });
         }
         let mut checked = CheckedWorkload {
-            component: workload.made_name(),
+            component: workload.operator_generated_name(),
             purpose,
             writes: policy.writes.unwrap_or(Writes::ASSUMED),
             labels: workload.labels(),
@@ -100,13 +100,13 @@ fn locate_workloads_and_findings(workloads: &[JudgedWorkload]) -> Vec<Option<Loc
             wanted.push((workload, place));
         }
     }
-    let mut locations = locate_in_manifests(&wanted);
+    let mut locations = locate_places_in_manifests(&wanted);
     for index in whole_objects {
         // The root of a rendered object maps to its chart or overlay. Locating `kind` instead finds the file that
         // defines the object.
         let (Some((workload, place)), Some(location)) = (wanted.get(index), locations.get_mut(index)) else { continue };
         let kind = Place::new(place.object.clone(), Pointer::root().key("kind"));
-        *location = locate_in_manifests(&[(*workload, &kind)]).pop().flatten();
+        *location = locate_places_in_manifests(&[(*workload, &kind)]).pop().flatten();
     }
     locations
 }
@@ -117,7 +117,7 @@ pub(crate) fn into_model_with_detected_topology(workload: ManifestWorkload) -> B
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let is_master = Scene::new(&context, &workload.workload, workload.object(), workload.inventory())
         .is_standalone_with_external_replicas();
-    let mut model = workload.into_model_to_show();
+    let mut model = workload.into_model_for_display();
     if is_master {
         model.topology = Topology::Replication;
     }

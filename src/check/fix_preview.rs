@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::engine::FixTrust;
 use crate::fix::{FixSelection, has_generated_header};
-use crate::manifests::{ManifestWorkload, STDIN, is_test_data, map_in_parallel, read_head};
+use crate::manifests::{ManifestWorkload, STDIN, is_test_data_folder, map_in_parallel, read_start_of_file};
 use crate::policy::Policies;
 use crate::report::CheckedWorkload;
 use crate::rules::Applicability;
@@ -41,7 +41,7 @@ pub(super) fn preview_fixes(workloads: &[ManifestWorkload], policies: &Policies,
     let generated = list_generated_files(workloads);
     // The components of an operator's resource share one preview, because one component may have the fixes of all.
     let resources: Vec<&[ManifestWorkload]> =
-        workloads.chunk_by(|workload, next| Arc::ptr_eq(workload.resource(), next.resource())).collect();
+        workloads.chunk_by(|workload, next| Arc::ptr_eq(workload.written_object(), next.written_object())).collect();
     let previews = map_in_parallel(&resources, |components| {
         let mut preview = FixPreview { is_generated: false, fixes: Vec::new() };
         for workload in *components {
@@ -58,7 +58,7 @@ pub(super) fn preview_fixes(workloads: &[ManifestWorkload], policies: &Policies,
 fn list_candidate_fixes(workload: &ManifestWorkload, policies: &Policies) -> Vec<CandidateFix> {
     let selection = FixSelection { edits_files: workload.file() != STDIN, ..FixSelection::default() };
     let mut fixes = Vec::new();
-    for fixable in workload.find_fixable(policies, FixTrust::Unsafe) {
+    for fixable in workload.list_fixable_findings(policies, FixTrust::Unsafe) {
         if let Some(applicability) = selection.classify_fix_as_safe_or_unsafe(workload, &fixable) {
             fixes.push(CandidateFix { fingerprint: fixable.finding.fingerprint(), applicability });
         }
@@ -71,7 +71,7 @@ fn list_generated_files(workloads: &[ManifestWorkload]) -> BTreeSet<String> {
     let plain = workloads.iter().filter(|workload| !workload.is_rendered());
     let mut files: BTreeSet<String> = plain.map(|workload| workload.file().to_owned()).collect();
     files.retain(|file| {
-        read_head(Path::new(file)).is_some_and(|head| has_generated_header(&String::from_utf8_lossy(&head)))
+        read_start_of_file(Path::new(file)).is_some_and(|head| has_generated_header(&String::from_utf8_lossy(&head)))
     });
     files
 }
@@ -79,5 +79,5 @@ fn list_generated_files(workloads: &[ManifestWorkload]) -> BTreeSet<String> {
 pub(super) fn is_in_test_data_directory(file: &Path, command_line_paths: &[PathBuf]) -> bool {
     file.ancestors()
         .take_while(|path| !command_line_paths.iter().any(|given| given.starts_with(path)))
-        .any(is_test_data)
+        .any(is_test_data_folder)
 }

@@ -9,7 +9,7 @@ use super::fix_preview::preview_fixes;
 use crate::change::ComparisonResult;
 use crate::engine::DetailedFinding;
 use crate::manifests::{
-    ManifestWorkload, Manifests, MessageLevel, Project, ReachedWorkloads, judge_workloads, locate_places,
+    AffectedWorkloads, ManifestWorkload, Manifests, MessageLevel, Project, judge_workloads, locate_places,
 };
 use crate::policy::{Policies, WebhookNamespaceSelectors};
 use crate::report::{CheckedFinding, RunReport};
@@ -24,10 +24,13 @@ pub(crate) struct ProjectCheck<'a> {
 impl<'a> ProjectCheck<'a> {
     /// Returns all workloads of the project; with `--changed`, only the workloads that a changed file affects.
     pub(crate) fn list_workloads_to_check(&self) -> Vec<ManifestWorkload<'a>> {
-        let mut workloads: Vec<_> =
-            self.project.sets().flat_map(|set| set.workloads_under(Some(self.policies))).collect();
-        if let Some(reached) = ReachedWorkloads::new(self.project, self.policies) {
-            workloads.retain(|workload| reached.has(workload));
+        let mut workloads: Vec<_> = self
+            .project
+            .manifest_sets()
+            .flat_map(|set| set.redis_workloads_with_image_aliases(Some(self.policies)))
+            .collect();
+        if let Some(reached) = AffectedWorkloads::new(self.project, self.policies) {
+            workloads.retain(|workload| reached.should_report_workload(workload));
         }
         workloads
     }
@@ -40,9 +43,9 @@ impl<'a> ProjectCheck<'a> {
             SourceDetail::Places | SourceDetail::Edits => Vec::new(),
         };
         let mut findings = judge_workloads(self.policies, &workloads);
-        if let Some(reached) = ReachedWorkloads::new(self.project, self.policies) {
+        if let Some(reached) = AffectedWorkloads::new(self.project, self.policies) {
             for (workload, findings) in workloads.iter().zip(&mut findings) {
-                let is_reached = reached.choose_findings(workload);
+                let is_reached = reached.make_finding_filter(workload);
                 findings.retain(|finding| is_reached(&finding.judged));
             }
         }
@@ -55,21 +58,21 @@ impl<'a> ProjectCheck<'a> {
 
     /// Builds the report of `check --before` from the comparison of the old and the new manifests.
     pub(crate) fn build_comparison_report(&self, mut compared: ComparisonResult) -> RunReport {
-        compared.comparison.unchanged_not_judged = self.project.unjudged.list_unchanged();
+        compared.comparison.unchanged_not_judged = self.project.unjudged.list_files_of_unaffected_servers();
         RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
     }
 
     fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<DetailedFinding>>) -> RunReport {
         let Self { project, policies, detail } = *self;
-        let mut report = RunReport { objects: project.objects(), ..RunReport::default() };
+        let mut report = RunReport { objects: project.count_objects(), ..RunReport::default() };
         add_workloads_to_report(&mut report, workloads, findings, policies, detail);
         report.record_excluded_namespaces(policies, &WebhookNamespaceSelectors::default());
         let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
         report.add_unreadable_inputs(&errors, errors.len());
-        report.add_unjudged_inputs(project.unjudged.list_passed_over());
-        for set in project.sets() {
-            report.add_unreadable_inputs(&set.diagnostics, set.unread_redis);
-            report.add_unjudged_inputs(set.list_passed_over());
+        report.add_unjudged_inputs(project.unjudged.list_reported_inputs_except_errors());
+        for set in project.manifest_sets() {
+            report.add_unreadable_inputs(&set.diagnostics, set.unread_redis_count);
+            report.add_unjudged_inputs(set.list_unjudged_objects());
         }
         report
     }
@@ -85,7 +88,7 @@ pub(crate) fn list_located_findings_on_exceptions(
     if findings.is_empty() {
         return findings;
     }
-    let documents = Manifests::read(exception_files).documents;
+    let documents = Manifests::read_keeping_all_objects(exception_files).documents;
     let mut located = Vec::with_capacity(findings.len());
     for finding in findings {
         let mut locations = Vec::new();

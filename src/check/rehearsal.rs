@@ -16,12 +16,12 @@ const MAX_WORKLOADS: usize = 40;
 /// Returns true if a dry run of `plimsoll fix` is cheap, and `fix` would read the same input as `check`.
 pub(crate) fn can_dry_run_fix(project: &Project, report: &RunReport, paths: &[PathBuf]) -> bool {
     let is_small = project.renderings.len() <= MAX_RENDERINGS && report.workloads.len() <= MAX_WORKLOADS;
-    let mut workloads = project.sets().flat_map(ManifestSet::workloads);
+    let mut workloads = project.manifest_sets().flat_map(ManifestSet::redis_workloads);
     is_small
-        && !project.plain.absent
+        && !project.plain.has_missing_path
         && report.workloads.iter().any(|workload| !workload.findings.is_empty())
         && paths.iter().all(|path| path.as_os_str() != "-")
-        && !workloads.any(|workload| is_in_test_data_directory(Path::new(workload.anchor_file()), paths))
+        && !workloads.any(|workload| is_in_test_data_directory(Path::new(workload.source_file()), paths))
 }
 
 /// Counts the findings that `plimsoll fix` repairs or, if there are none, that `fix --suggested` repairs. This edits

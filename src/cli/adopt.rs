@@ -14,10 +14,10 @@ use super::args::workload::WorkloadName;
 use super::failure::CliError;
 use super::output::{print_report, print_to_stdout};
 use super::progress::{self, ProgressGuard};
-use crate::adopt::{Plan, PlanOptions, Timing};
+use crate::adopt::{AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
-use crate::live::{Access, Asker, Credentials, Survey};
+use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
 use crate::report::{Format, Page, ToText as _};
 
 /// The arguments.
@@ -81,10 +81,10 @@ impl Adopt {
         let (access, mut credentials) = self.access.load_tls_and_credentials()?;
         credentials.reads_secrets = self.live_secrets;
         let (mut plan, is_complete) = self.make_plan_and_check_completeness(&access, &credentials)?;
-        let timing = if self.now { Timing::Now } else { Timing::AtRollout };
-        let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
+        let timing = if self.now { ApplyTiming::Now } else { ApplyTiming::AtRollout };
+        let change = if self.undo { plan.summarise_pending_undo() } else { plan.summarise_pending_changes(timing) };
         if self.apply && !self.undo {
-            for line in plan.list_unallowed() {
+            for line in plan.list_workloads_needing_eviction_consent() {
                 print_progress(&line);
             }
             if change.is_none() {
@@ -102,7 +102,7 @@ impl Adopt {
             block_on(async {
                 let (survey, reader) = self.connect_to_cluster(&access, &credentials).await?;
                 if self.undo {
-                    plan.undo(&survey, &reader, &print_progress).await;
+                    plan.undo_adoptions(&survey, &reader, &print_progress).await;
                     return Ok(());
                 }
                 plan.apply(&survey, &reader, timing, &print_progress)
@@ -117,9 +117,9 @@ impl Adopt {
     /// Returns the adoption plan, and true if all kinds of workloads could be listed.
     fn make_plan_and_check_completeness(
         &self,
-        access: &Access,
-        credentials: &Credentials,
-    ) -> Result<(Plan, bool), CliError> {
+        access: &ConnectionSettings,
+        credentials: &ServerCredentials,
+    ) -> Result<(AdoptionPlan, bool), CliError> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
         let policies = self.settings.load_local_policies(&self.policies)?;
         let _progress = ProgressGuard::start();
@@ -143,7 +143,7 @@ impl Adopt {
             command: self.format_read_only_command(namespace.as_deref()),
         };
         progress::start_stage("Reading workloads");
-        let mut workloads = set.workloads_under(Some(&policies));
+        let mut workloads = set.redis_workloads_with_image_aliases(Some(&policies));
         if let (Some(name), Some(target)) = (name, &self.target) {
             workloads.retain(|workload| name.matches(workload.name()) || name.matches(&workload.workload.object));
             if workloads.is_empty() {
@@ -154,11 +154,11 @@ impl Adopt {
         progress::start_stage("Querying servers");
         let plan = block_on(async {
             let (survey, reader) = self.connect_to_cluster(access, credentials).await?;
-            Plan::make(&survey, &reader, &policies, workloads, options)
+            AdoptionPlan::query_servers_and_plan(&survey, &reader, &policies, workloads, options)
                 .await
                 .map_err(|error| to_pod_listing_failure(&error))
         })?;
-        Ok((if self.undo { plan.into_undo() } else { plan }, is_complete))
+        Ok((if self.undo { plan.into_undo_plan() } else { plan }, is_complete))
     }
 
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
@@ -178,17 +178,17 @@ impl Adopt {
 
     async fn connect_to_cluster(
         &self,
-        access: &Access,
-        credentials: &Credentials,
-    ) -> Result<(Survey, ClusterReader), CliError> {
+        access: &ConnectionSettings,
+        credentials: &ServerCredentials,
+    ) -> Result<(ServerSurvey, ClusterReader), CliError> {
         let reader = self.cluster.connect().await?.reader;
-        let asker = Asker { access: access.clone(), cluster: Some(reader.clone()) };
-        Ok((Survey { querier: asker, credentials: credentials.clone(), uses_port_forwards: true }, reader))
+        let asker = ServerQuerier { settings: access.clone(), cluster: Some(reader.clone()) };
+        Ok((ServerSurvey { querier: asker, credentials: credentials.clone(), uses_port_forwards: true }, reader))
     }
 }
 
 /// Prints the plan on the terminal, and returns true if the user confirms the change.
-fn show_plan_and_ask_confirmation(plan: &Plan, question: &str) -> io::Result<bool> {
+fn show_plan_and_ask_confirmation(plan: &AdoptionPlan, question: &str) -> io::Result<bool> {
     let mut terminal = anstream::AutoStream::auto(io::stderr());
     plan.write_text(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
     write!(terminal, "\n{question}? [y/N] ")?;

@@ -23,7 +23,10 @@ use super::purposes::{warn_of_unmatched_purpose_entries, warn_that_purposes_need
 use crate::check::{ProjectCheck, list_located_findings_on_exceptions, warn_about_ineffective_ignores};
 use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
 use crate::kubernetes::quote_for_shell;
-use crate::manifests::{ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
+use crate::manifests::{
+    ManifestWorkload, find_misplaced_resource_fields, report_namespace_labels_missing_for_workloads,
+    report_non_string_values,
+};
 use crate::policy::{Policies, ShownAdvice};
 use crate::report::{Baseline, RunReport};
 use crate::yaml::Diagnostic;
@@ -93,11 +96,11 @@ impl CheckArgs {
         let mut report =
             self.build_report(&PresentState { input: &input, settings: &settings, check }, earlier.as_ref());
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
-        let is_whole = !project.plain.absent;
+        let is_whole = !project.plain.has_missing_path;
         if outputs.has_full_text_output()
             && !self.changed
             && earlier.is_none()
-            && !input.options.is_off
+            && !input.options.is_rendering_disabled
             && can_dry_run_fix(&project, &report, input.paths())
         {
             let editable = input.find_editable_files(&mut project, &settings);
@@ -151,7 +154,10 @@ impl CheckArgs {
         }
         report.add_unreadable_inputs(&refused, 0);
         report.fix_arguments = self.fix_arguments.format_for_shell(input.paths());
-        if check.project.unjudged.needs_download() && !input.options.allows_download && !input.options.is_off {
+        if check.project.unjudged.needs_download()
+            && !input.options.allows_download
+            && !input.options.is_rendering_disabled
+        {
             report.download_command = Some(format_command_with_allow_download());
         }
         report
@@ -171,12 +177,13 @@ fn print_manifest_mistakes_and_return_fatal_ones(
     workloads: &[ManifestWorkload],
     policies: &Policies,
 ) -> Vec<Diagnostic> {
-    let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
+    let unknown: Vec<Diagnostic> =
+        workloads.iter().flat_map(ManifestWorkload::report_unknown_rules_in_ignore_annotation).collect();
     print_diagnostics(&merge_duplicate_notes(&unknown));
-    print_diagnostics(&merge_duplicate_notes(&find_misplaced(workloads)));
-    let refused = find_wrong_types(workloads);
+    print_diagnostics(&merge_duplicate_notes(&find_misplaced_resource_fields(workloads)));
+    let refused = report_non_string_values(workloads);
     print_diagnostics(&refused);
-    print_diagnostics(&find_labels_to_give(policies, workloads));
+    print_diagnostics(&report_namespace_labels_missing_for_workloads(policies, workloads));
     refused
 }
 

@@ -22,7 +22,7 @@ use crate::fix::{
     FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
     fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
 };
-use crate::manifests::{ManifestSet, MessageLevel, STDIN, complete_policies, read_stdin};
+use crate::manifests::{ManifestSet, MessageLevel, STDIN, add_repository_facts_to_policies, read_stdin};
 use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
@@ -208,17 +208,18 @@ fn fix_stdin_manifests(
     policies: Policies,
     selection: &FixSelection,
 ) -> Result<ComputedFixes, CliError> {
-    let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
+    let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
     print_manifest_diagnostics(&set);
-    let (policies, mistakes) = complete_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
+    let (policies, mistakes) =
+        add_repository_facts_to_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
     print_diagnostics(&mistakes);
     warn_if_ruleset_ignores_purposes([&set], &policies);
     ensure_selected_workloads_exist(&[&set], selection)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
-    Ok(ComputedFixes { outcome, has_unread: set.unread_redis > 0 })
+    Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0 })
 }
 
 /// Computes the fixes for the input's files, without writing them.
@@ -230,12 +231,13 @@ fn compute_file_fixes(
 ) -> Result<ComputedFixes, CliError> {
     let _progress = ProgressGuard::start();
     let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
-    if project.plain.absent {
+    if project.plain.has_missing_path {
         return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
-    warn_if_ruleset_ignores_purposes(project.sets(), &policies);
-    ensure_selected_workloads_exist(&project.sets().collect::<Vec<_>>(), selection)?;
-    let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
+    warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
+    ensure_selected_workloads_exist(&project.manifest_sets().collect::<Vec<_>>(), selection)?;
+    let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
+        || project.manifest_sets().any(|set| set.unread_redis_count > 0);
     progress::start_stage("Finding fixes");
     Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
 }
@@ -246,7 +248,7 @@ fn ensure_selected_workloads_exist(sets: &[&ManifestSet], selection: &FixSelecti
         if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == *wanted) {
             continue;
         }
-        let workloads = sets.iter().flat_map(|set| set.workloads());
+        let workloads = sets.iter().flat_map(|set| set.redis_workloads());
         let names: BTreeSet<String> = workloads.map(|workload| format_workload_argument(workload.name())).collect();
         let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
         return Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));

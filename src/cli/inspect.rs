@@ -10,7 +10,7 @@ use super::failure::CliError;
 use super::output::print_report;
 use crate::check::into_model_with_detected_topology;
 use crate::kubernetes::{Place, Pointer};
-use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
+use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced_resource_fields, locate_places_in_manifests};
 use crate::policy::Policies;
 use crate::report::{Format, Inspection, Model, ModelFacts};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
@@ -37,26 +37,29 @@ impl InspectCommand {
         let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
             .map_err(|error| CliError::Run(error.to_string()))?;
         let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
-        let models = build_models_with_origins(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
+        let models = build_models_with_origins(
+            project.manifest_sets().flat_map(ManifestSet::redis_workloads).collect(),
+            &policies,
+        );
         print_report(self.output, &models)?;
-        Ok(if project.objects() == 0 { ExitCode::from(EXIT_NO_OBJECTS) } else { ExitCode::SUCCESS })
+        Ok(if project.count_objects() == 0 { ExitCode::from(EXIT_NO_OBJECTS) } else { ExitCode::SUCCESS })
     }
 }
 
 fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
     let mut places = Vec::new();
-    print_diagnostics(&find_misplaced(&workloads));
+    print_diagnostics(&find_misplaced_resource_fields(&workloads));
     print_diagnostics(&explain_resources_without_workloads(&workloads));
-    for workload in workloads.into_iter().filter(ManifestWorkload::is_made) {
+    for workload in workloads.into_iter().filter(ManifestWorkload::is_accepted_by_operator) {
         let mut workload_places = vec![Place::new(workload.name().clone(), Pointer::root())];
-        workload_places.extend(Model::places(&workload.model_to_show()).into_iter().cloned());
+        workload_places.extend(Model::places(&workload.model_for_display()).into_iter().cloned());
         places.push((workload, workload_places));
     }
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     for (workload, workload_places) in &places {
         wanted.extend(workload_places.iter().map(|place| (workload, place)));
     }
-    let mut locations = locate_in_manifests(&wanted).into_iter();
+    let mut locations = locate_places_in_manifests(&wanted).into_iter();
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let mut models = Vec::with_capacity(places.len());
     for (workload, workload_places) in places {
@@ -65,7 +68,11 @@ fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Polici
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint =
             Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).find_client_endpoint();
-        let facts = ModelFacts { component: workload.made_name(), endpoint, purpose: workload.purpose(policies) };
+        let facts = ModelFacts {
+            component: workload.operator_generated_name(),
+            endpoint,
+            purpose: workload.find_purpose(policies),
+        };
         models.push((Model { workload: *into_model_with_detected_topology(workload), spot, origins }, facts));
     }
     Inspection(models)
@@ -74,8 +81,8 @@ fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Polici
 /// Returns diagnostics that explain why an operator creates no workload for a custom resource, which then has no model.
 fn explain_resources_without_workloads(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
-    for refused in workloads.iter().filter(|workload| !workload.is_made()) {
-        for note in refused.notes() {
+    for refused in workloads.iter().filter(|workload| !workload.is_accepted_by_operator()) {
+        for note in refused.notes_on_ignored_resource_fields() {
             let message = format!("{}: {}", refused.name(), note.message);
             diagnostics.push(Diagnostic { message, ..Diagnostic::default() }.with_help(note.advice.clone()));
         }

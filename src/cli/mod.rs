@@ -41,7 +41,7 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 
 use self::args::file_names::escape_or_reject_option_like_file_names;
 use crate::kubernetes::{Quantity, to_printable_lines};
-use crate::manifests::{answer_as_helm, set_max_file_size};
+use crate::manifests::{run_as_helm_wrapper_if_requested, set_max_file_size};
 
 pub(crate) use self::failure::CliError;
 
@@ -147,7 +147,7 @@ enum Command {
 /// Parses the command line of this process, runs the chosen command, and returns its exit code.
 #[must_use]
 pub fn run() -> ExitCode {
-    if let Some(code) = answer_as_helm() {
+    if let Some(code) = run_as_helm_wrapper_if_requested() {
         return code;
     }
     run_with_arguments(std::env::args_os().collect())

@@ -1,7 +1,7 @@
 //! Prints notes about declared purposes (cache, queue or store) that have no effect.
 
 use super::args::diagnostics::print_note;
-use crate::manifests::{ManifestSet, Project, is_declared_in};
+use crate::manifests::{ManifestSet, Project, declaration_matches_any_workload};
 use crate::policy::{Policies, PurposeDeclaration, Target};
 use crate::rules::ruleset::{self, Ruleset};
 
@@ -10,7 +10,7 @@ pub(super) fn warn_of_unmatched_purpose_entries(project: &Project, declarations:
     for declaration in declarations {
         for name in &declaration.workloads {
             let single = PurposeDeclaration { workloads: vec![name.clone()], ..declaration.clone() };
-            if !project.sets().any(|set| is_declared_in(&single, set)) {
+            if !project.manifest_sets().any(|set| declaration_matches_any_workload(&single, set)) {
                 print_note(format!("plimsoll.toml: [[purpose]] names `{name}`, and no Redis of that name was read"));
             }
         }
@@ -25,9 +25,11 @@ pub(super) fn warn_if_ruleset_ignores_purposes<'a>(
     if !policies.any_policy(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
         return;
     }
-    for workload in sets.into_iter().flat_map(|set| set.workloads_under(Some(policies))) {
+    for workload in sets.into_iter().flat_map(|set| set.redis_workloads_with_image_aliases(Some(policies))) {
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        if !ruleset::should_infer_and_respect_server_purpose(policy.ruleset) && workload.purpose(policies).is_some() {
+        if !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)
+            && workload.find_purpose(policies).is_some()
+        {
             return warn_that_purposes_need_newer_ruleset();
         }
     }

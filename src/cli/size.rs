@@ -14,7 +14,9 @@ use super::output::{print_bytes, print_yaml_document};
 use crate::kubernetes::is_dns_label;
 use crate::policy::ALL_PROFILE_NAMES;
 use crate::purpose::Purpose;
-use crate::sizing::{self, Document, Given, Load, PersistenceKind, Profile, Sizes, TopologyKind};
+use crate::sizing::{
+    self, CommentedDocument, Load, LoadInput, PersistenceKind, RecommendedSizes, SizingProfile, TopologyKind,
+};
 
 const EVICTION_POLICIES: [&str; 8] = [
     "noeviction",
@@ -40,7 +42,7 @@ pub(crate) struct SizeCommand {
     purpose: Option<Purpose>,
     /// The profile that the sizes are for [default: that of plimsoll.toml, else production; without persistence cache].
     #[arg(long, value_name = "NAME", value_enum)]
-    profile: Option<Profile>,
+    profile: Option<SizingProfile>,
     /// Room for growth on top of that, in percent [default: 25].
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u16).range(0..=1000))]
     growth: Option<u16>,
@@ -110,37 +112,40 @@ impl SizeCommand {
             return Err(CliError::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
         let given = self.collect_sizing_options(self.choose_profile()?);
-        let load =
-            Load::new(given.or(self.measure_server_load()?)).map_err(|error| CliError::Usage(error.to_string()))?;
-        let sizes = Sizes::of(load);
+        let load = Load::new(given.fill_from_measured(self.measure_server_load()?))
+            .map_err(|error| CliError::Usage(error.to_string()))?;
+        let sizes = RecommendedSizes::for_load(load);
         match (&self.chart, self.output) {
             (Some(chart), _) => {
                 print_document_with_comments(
-                    &sizing::chart_values(&sizes, &chart.replace('/', "-"), &self.name)
+                    &sizing::build_chart_values(&sizes, &chart.replace('/', "-"), &self.name)
                         .map_err(|error| CliError::Usage(error.to_string()))?,
                 )?;
             }
             (None, Some(Output::Manifest)) => {
-                print_document_with_comments(&sizing::manifest_fragment(&sizes, &self.name))?
+                print_document_with_comments(&sizing::build_stateful_set_fragment(&sizes, &self.name))?
             }
             (None, Some(Output::Deploy)) => {
                 let advice =
                     "-o deploy makes one server; for this topology name a chart, as in `--chart cloudpirates-redis`";
-                let documents = sizing::whole_manifest(&sizes, &self.name).ok_or(CliError::Usage(advice.to_owned()))?;
+                let documents =
+                    sizing::build_standalone_manifests(&sizes, &self.name).ok_or(CliError::Usage(advice.to_owned()))?;
                 documents.iter().try_for_each(print_document_with_comments)?;
             }
-            (None, Some(Output::Json)) => print_bytes(format!("{:#}\n", sizing::to_json(&sizes)).as_bytes())?,
-            (None, _) => print_bytes(sizing::to_text(&sizes).as_bytes())?,
+            (None, Some(Output::Json)) => {
+                print_bytes(format!("{:#}\n", sizing::format_sizes_as_json(&sizes)).as_bytes())?
+            }
+            (None, _) => print_bytes(sizing::format_sizes_as_text(&sizes).as_bytes())?,
         }
         Ok(ExitCode::SUCCESS)
     }
 
-    fn choose_profile(&self) -> Result<Option<Profile>, CliError> {
+    fn choose_profile(&self) -> Result<Option<SizingProfile>, CliError> {
         if self.profile.is_some() {
             return Ok(self.profile);
         }
         let Some(name) = self.settings.load_profile_from_settings_file() else { return Ok(None) };
-        match Profile::from_str(&name, false) {
+        match SizingProfile::from_str(&name, false) {
             Ok(profile) => Ok(Some(profile)),
             Err(_) => Err(CliError::Usage(format!(
                 "{SETTINGS_FILE_NAME}: unknown profile; write one of {}",
@@ -149,8 +154,8 @@ impl SizeCommand {
         }
     }
 
-    fn collect_sizing_options(&self, profile: Option<Profile>) -> Given {
-        Given {
+    fn collect_sizing_options(&self, profile: Option<SizingProfile>) -> LoadInput {
+        LoadInput {
             data_bytes: self.data,
             purpose: self.purpose,
             profile,
@@ -162,27 +167,29 @@ impl SizeCommand {
             topology: self.topology,
             shards: self.shards,
             replicas: self.replicas,
-            policy: self.maxmemory_policy.clone(),
+            eviction_policy: self.maxmemory_policy.clone(),
             notes: Vec::new(),
         }
     }
 
     /// Returns the load measured from `--info` or `--live-address`; an empty load if neither option is given.
-    fn measure_server_load(&self) -> Result<Given, CliError> {
+    fn measure_server_load(&self) -> Result<LoadInput, CliError> {
         let (source, answers) = match (&self.info, &self.live_address) {
             (Some(path), _) => {
                 let (name, text) = text_file::read_text_file(path, "the output of `redis-cli info`")?;
-                sizing::check_one_server(&text).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
-                (name, sizing::parse_info(&text))
+                sizing::ensure_single_server_output(&text)
+                    .map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
+                (name, sizing::parse_info_output(&text))
             }
             (None, Some(address)) => (address.clone(), self.access.query_single_server(address, &["save"])?),
-            (None, None) => return Ok(Given::default()),
+            (None, None) => return Ok(LoadInput::default()),
         };
-        sizing::read_server(&answers, self.shards).map_err(|error| CliError::Usage(format!("{source}: {error}")))
+        sizing::estimate_load_from_info(&answers, self.shards)
+            .map_err(|error| CliError::Usage(format!("{source}: {error}")))
     }
 }
 
-fn print_document_with_comments(document: &Document) -> Result<(), CliError> {
+fn print_document_with_comments(document: &CommentedDocument) -> Result<(), CliError> {
     for comment in &document.comments {
         print_bytes(format!("# {comment}\n").as_bytes())?;
     }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::cure::{Action, Console, Cure, Target};
-use super::shape::{has_data_in_pod, keeps_data};
+use super::cure::{ContainerCli, RecoveryCommand, RecoveryStep, ServerEndpoint};
+use super::shape::{persists_data_on_claim, persists_data_on_ephemeral_volume};
 use crate::kubernetes::{Inventory, ObjectRef, Quantity, array_at, quote_for_shell, scalar_to_string, text_at};
 use crate::redis::parse_image_version;
 use crate::rules::maxmemory::size;
@@ -16,7 +16,7 @@ const LOADING_SECONDS: i64 = 30 * 60;
 const START_FIELDS: [&str; 4] = ["image", "command", "args", "env"];
 
 /// A crashing container in one Pod, with the context that is needed to choose a recovery step.
-pub(crate) struct Crash<'a> {
+pub(crate) struct CrashingContainer<'a> {
     pub(crate) workload: &'a Workload,
     /// The object that the workload was read from.
     pub(crate) object: &'a Value,
@@ -24,44 +24,44 @@ pub(crate) struct Crash<'a> {
     pub(crate) resource: &'a ObjectRef,
     pub(crate) container: &'a Container,
     pub(crate) pod: &'a ObjectRef,
-    pub(crate) previous: Option<Revision>,
+    pub(crate) previous: Option<PreviousRevision>,
     pub(crate) inventory: &'a dyn Inventory,
     /// The address of the server in another Pod of the workload; `None` unless all other Pods are ready.
-    pub(crate) peer: Option<Target>,
+    pub(crate) peer: Option<ServerEndpoint>,
     /// True if the server may start as a master, whose replicas would then replace their data with its data.
-    pub(crate) may_lead: bool,
+    pub(crate) may_start_as_master: bool,
 }
 
 /// The workload's revision before the current rollout.
-pub(crate) struct Revision {
+pub(crate) struct PreviousRevision {
     pub(crate) number: u64,
     pub(crate) template: Value,
     /// True if the Pod began to fail at about the time when this revision was replaced.
     pub(crate) ended_at_failure: bool,
 }
 
-impl Crash<'_> {
+impl CrashingContainer<'_> {
     /// Returns an explanation if the current image can't read the data that the previous revision's image wrote.
-    pub(crate) fn describe_older_image(&self) -> Option<String> {
+    pub(crate) fn explain_if_image_cannot_read_old_data(&self) -> Option<String> {
         let (old, new) = (
-            parse_image_version(self.previous_image()?)?,
+            parse_image_version(self.image_in_previous_revision()?)?,
             parse_image_version(self.container.image.split('@').next()?)?,
         );
-        if !new_release_refuses_old_rdb_format(old, new) || !keeps_data(self.container) {
+        if !new_release_refuses_old_rdb_format(old, new) || !persists_data_on_claim(self.container) {
             return None;
         }
         let [old, new] = [old, new].map(|(product, version)| format!("{} {version}", product.display_name()));
         Some(format!("{new} can't read the data that the previous revision's {old} wrote"))
     }
 
-    fn previous_container(&self) -> Option<&Value> {
+    fn container_in_previous_revision(&self) -> Option<&Value> {
         array_at(&self.previous.as_ref()?.template, "/spec/containers")
             .iter()
             .find(|container| text_at(container, "/name") == self.container.name)
     }
 
-    fn previous_image(&self) -> Option<&str> {
-        text_at(self.previous_container()?, "/image").split('@').next()
+    fn image_in_previous_revision(&self) -> Option<&str> {
+        text_at(self.container_in_previous_revision()?, "/image").split('@').next()
     }
 
     pub(crate) fn has_fs_group(&self) -> bool {
@@ -72,24 +72,27 @@ impl Crash<'_> {
     }
 
     /// Returns the first recovery step for a fault; `None` if the user has to decide.
-    pub(crate) fn find_cure(&self, fault: OutageCause) -> Option<Cure> {
+    pub(crate) fn find_recovery_step(&self, fault: OutageCause) -> Option<RecoveryStep> {
         let follows_change = self.previous.as_ref().is_some_and(|previous| previous.ended_at_failure);
-        let has_other_image = follows_change && self.previous_image() != self.container.image.split('@').next();
+        let has_other_image =
+            follows_change && self.image_in_previous_revision() != self.container.image.split('@').next();
         match fault {
-            OutageCause::VolumeFull => self.enlarge_claim(),
-            OutageCause::Loading => self.delay_probes(),
-            OutageCause::NodesFileDamaged => self.rebuild_nodes_file(),
-            OutageCause::NewerFormat if self.describe_older_image().is_some() => self.roll_back(),
+            OutageCause::VolumeFull => self.plan_claim_expansion(),
+            OutageCause::Loading => self.plan_longer_probe_delays(),
+            OutageCause::NodesFileDamaged => self.plan_nodes_conf_rebuild(),
+            OutageCause::NewerFormat if self.explain_if_image_cannot_read_old_data().is_some() => self.plan_rollback(),
             // A server reports the intact files of another product as damaged, so after an image change a rollback
             // comes first.
             OutageCause::NewerFormat | OutageCause::AofIncomplete | OutageCause::SnapshotDamaged if has_other_image => {
-                self.roll_back()
+                self.plan_rollback()
             }
-            OutageCause::AofDamaged | OutageCause::SnapshotDamaged if self.may_lead => Some(Cure::without_command(
-                "if it starts as a master with a repaired file, its replicas drop their data too; back them up or promote one, and then audit with --live",
-            )),
-            OutageCause::AofDamaged => self.repair_aof(),
-            OutageCause::SnapshotDamaged => self.set_snapshot_aside(),
+            OutageCause::AofDamaged | OutageCause::SnapshotDamaged if self.may_start_as_master => {
+                Some(RecoveryStep::without_command(
+                    "if it starts as a master with a repaired file, its replicas drop their data too; back them up or promote one, and then audit with --live",
+                ))
+            }
+            OutageCause::AofDamaged => self.plan_aof_repair(),
+            OutageCause::SnapshotDamaged => self.plan_moving_damaged_rdb_aside(),
             OutageCause::AofUnknownCommand
             | OutageCause::TooFewDatabases
             | OutageCause::ConfigRefused
@@ -99,27 +102,27 @@ impl Crash<'_> {
             | OutageCause::PortTaken
                 if follows_change =>
             {
-                self.undo_configuration()
+                self.plan_configuration_revert()
             }
             OutageCause::ConfigMissing | OutageCause::SentinelFileUnwritable | OutageCause::NotWritable
-                if follows_change && self.has_changed("/spec") =>
+                if follows_change && self.differs_from_previous_template_at("/spec") =>
             {
-                self.roll_back()
+                self.plan_rollback()
             }
             _ => None,
         }
     }
 
     /// Returns true if the value at this JSON pointer differs between the current and the previous Pod template.
-    fn has_changed(&self, pointer: &str) -> bool {
+    fn differs_from_previous_template_at(&self, pointer: &str) -> bool {
         let old = self.previous.as_ref().and_then(|previous| previous.template.pointer(pointer));
         old != self.workload.template.find(self.object).and_then(|template| template.pointer(pointer))
     }
 
     /// Returns the step that reverts a configuration change. `kubectl rollout undo` restores no ConfigMap or Secret, so
     /// it is advised only if the Pod template alone has changed.
-    fn undo_configuration(&self) -> Option<Cure> {
-        let (old, new) = (self.previous_container()?, self.container.at.find(self.object)?);
+    fn plan_configuration_revert(&self) -> Option<RecoveryStep> {
+        let (old, new) = (self.container_in_previous_revision()?, self.container.at.find(self.object)?);
         let has_start_changed = START_FIELDS.iter().any(|field| old.get(field) != new.get(field));
         let volumes = array_at(&self.previous.as_ref()?.template, "/spec/volumes");
         let mounts = |file: &ObjectRef| {
@@ -133,20 +136,23 @@ impl Crash<'_> {
         match shared {
             // Helm charts change a checksum annotation together with the file, so changed annotations suggest a changed
             // file.
-            Some(file) if !has_start_changed || self.has_changed("/metadata/annotations") => {
+            Some(file) if !has_start_changed || self.differs_from_previous_template_at("/metadata/annotations") => {
                 let advice = format!(
                     "correct {} {}, or use `helm rollback`; `kubectl rollout undo` does not restore it",
                     file.kind, file.name
                 );
-                let actions = vec![Action::kubectl("edit", file, &[]), Action::kubectl("delete", self.pod, &[])];
-                Some(Cure::new(advice, actions))
+                let actions = vec![
+                    RecoveryCommand::kubectl_command("edit", file, &[]),
+                    RecoveryCommand::kubectl_command("delete", self.pod, &[]),
+                ];
+                Some(RecoveryStep::new(advice, actions))
             }
-            _ if has_start_changed || self.has_changed("/spec/volumes") => self.roll_back(),
+            _ if has_start_changed || self.differs_from_previous_template_at("/spec/volumes") => self.plan_rollback(),
             _ => None,
         }
     }
 
-    fn delay_probes(&self) -> Option<Cure> {
+    fn plan_longer_probe_delays(&self) -> Option<RecoveryStep> {
         let (object, probes) = (&self.workload.object, &self.container.probes);
         // The patch contains only the probes' timing fields, because a probe's command may contain a password.
         let mut container = json!({"name": self.container.name});
@@ -160,30 +166,35 @@ impl Crash<'_> {
         }
         probes.liveness.as_ref().or(probes.startup.as_ref())?;
         let advice = "give it at least 30 minutes to load before a probe may kill it";
-        if self.resource != object || object.api_version != "apps/v1" || has_data_in_pod(self.container) {
-            return Some(Cure::without_command(format!("{advice}; its new Pod keeps only the data on a claim")));
+        if self.resource != object
+            || object.api_version != "apps/v1"
+            || persists_data_on_ephemeral_volume(self.container)
+        {
+            return Some(RecoveryStep::without_command(format!(
+                "{advice}; its new Pod keeps only the data on a claim"
+            )));
         }
         let patch = json!({"spec": {"template": {"spec": {"containers": [container]}}}}).to_string();
-        let delete = Action::kubectl("delete", self.pod, &["--ignore-not-found"]);
-        let actions = vec![Action::kubectl("patch", object, &["-p", &patch]), delete];
-        Some(Cure::new(format!("{advice}, which restarts its Pods"), actions))
+        let delete = RecoveryCommand::kubectl_command("delete", self.pod, &["--ignore-not-found"]);
+        let actions = vec![RecoveryCommand::kubectl_command("patch", object, &["-p", &patch]), delete];
+        Some(RecoveryStep::new(format!("{advice}, which restarts its Pods"), actions))
     }
 
-    fn roll_back(&self) -> Option<Cure> {
+    fn plan_rollback(&self) -> Option<RecoveryStep> {
         let (object, number) = (&self.workload.object, self.previous.as_ref()?.number.to_string());
         if self.resource != object || object.api_version != "apps/v1" {
             let advice = format!("undo the last change, and delete Pod {}", self.pod.name);
-            return Some(Cure::new(advice, vec![Action::kubectl("edit", self.resource, &[])]));
+            return Some(RecoveryStep::new(advice, vec![RecoveryCommand::kubectl_command("edit", self.resource, &[])]));
         }
-        let mut actions = vec![Action::kubectl("rollout undo", object, &["--to-revision", &number])];
+        let mut actions = vec![RecoveryCommand::kubectl_command("rollout undo", object, &["--to-revision", &number])];
         // A StatefulSet does not replace a Pod that is not ready, so the Pod has to be deleted.
         if object.kind == "StatefulSet" {
-            actions.push(Action::kubectl("delete", self.pod, &["--ignore-not-found"]));
+            actions.push(RecoveryCommand::kubectl_command("delete", self.pod, &["--ignore-not-found"]));
         }
-        Some(Cure::new("go back to the previous revision", actions))
+        Some(RecoveryStep::new("go back to the previous revision", actions))
     }
 
-    fn enlarge_claim(&self) -> Option<Cure> {
+    fn plan_claim_expansion(&self) -> Option<RecoveryStep> {
         let (volume, claim) = self.container.storage.as_ref()?.claimed()?;
         let name = match &volume.source {
             VolumeSource::ClaimTemplate(_) => format!("{}-{}", volume.name, self.pod.name),
@@ -205,16 +216,16 @@ impl Crash<'_> {
             _ => "a claim never shrinks, so make the same change in Git",
         };
         let advice = format!("enlarge its claim to {doubled}, if its StorageClass allows that; {follow_up}");
-        Some(Cure::new(advice, vec![Action::kubectl("patch", &object, &["-p", &patch])]))
+        Some(RecoveryStep::new(advice, vec![RecoveryCommand::kubectl_command("patch", &object, &["-p", &patch])]))
     }
 
-    fn repair_aof(&self) -> Option<Cure> {
+    fn plan_aof_repair(&self) -> Option<RecoveryStep> {
         let loss = "all writes after the damage are dropped";
         if self.container.image.contains("opstree") {
             let advice = "its image has no tool for a repair; restore a backup, or copy the file and cut it with that of the official image";
-            return Some(Cure::without_command(advice).losing(loss));
+            return Some(RecoveryStep::without_command(advice).with_data_loss_warning(loss));
         }
-        let check = Console::name_tool(&self.container.image, "check-aof");
+        let check = ContainerCli::tool_binary_name(&self.container.image, "check-aof");
         // Given the AOF manifest, `valkey-check-aof` 9 rejects its own base file. So the script passes the last
         // incremental file, which is the only file that can be truncated anyway.
         let last = r#"case $f in *.manifest) f=${f%/*}/$(grep ' type i' "$f" | tail -n 1 | cut -d ' ' -f 2);; esac"#;
@@ -222,12 +233,15 @@ impl Crash<'_> {
             format!(r#"{last}; cp -r "${{f%/*}}" "$(mktemp -d damaged.XXXXXX)" && echo y | {check} --fix "$f""#);
         let script = format!(r#"for f in */*.manifest *.aof; do if [ -f "$f" ]; then {repair}; fi; done"#);
         let advice = "keep a copy of the file on the volume, and cut it at the damage";
-        Some(Cure::new(advice, self.run_in_data(script, None)?).losing(loss))
+        Some(
+            RecoveryStep::new(advice, self.build_commands_to_run_script_in_data_dir(script, None)?)
+                .with_data_loss_warning(loss),
+        )
     }
 
     /// Returns the step that rebuilds a damaged nodes.conf from a peer's `CLUSTER NODES`. That output has the format of
     /// nodes.conf, so the node gets its ID, role and slots back.
-    fn rebuild_nodes_file(&self) -> Option<Cure> {
+    fn plan_nodes_conf_rebuild(&self) -> Option<RecoveryStep> {
         if *self.resource != self.workload.object {
             return None;
         }
@@ -242,10 +256,10 @@ impl Crash<'_> {
             r#"[ "$(echo "$1" | grep -c ,fail)" = 1 ] && cp {file} "$(mktemp -d damaged.XXXXXX)" && echo "$1" | sed -E 's/myself,//; s/ ([a-z]+),fail[^ ]* / myself,\1 /' > {file} || echo 'nothing was changed'"#
         );
         let advice = "keep a copy of nodes.conf on the volume, and write it anew from the table of another node; that must mark exactly one node as failed";
-        Some(Cure::new(advice, self.run_in_data(script, Some(peer))?))
+        Some(RecoveryStep::new(advice, self.build_commands_to_run_script_in_data_dir(script, Some(peer))?))
     }
 
-    fn set_snapshot_aside(&self) -> Option<Cure> {
+    fn plan_moving_damaged_rdb_aside(&self) -> Option<RecoveryStep> {
         // With AOF enabled, the damaged snapshot is the AOF's base file, so this step applies only without AOF.
         self.container
             .config
@@ -253,14 +267,19 @@ impl Crash<'_> {
             .persistence
             .value()
             .filter(|persistence| matches!(persistence, Persistence::Rdb | Persistence::None))?;
-        let actions = self.run_in_data(r#"mv ./*.rdb "$(mktemp -d damaged.XXXXXX)""#.to_owned(), None)?;
-        let cure = Cure::new("restore a backup if you have one; otherwise move the file aside", actions);
-        Some(cure.losing("the server starts without any of its keys"))
+        let actions = self
+            .build_commands_to_run_script_in_data_dir(r#"mv ./*.rdb "$(mktemp -d damaged.XXXXXX)""#.to_owned(), None)?;
+        let cure = RecoveryStep::new("restore a backup if you have one; otherwise move the file aside", actions);
+        Some(cure.with_data_loss_warning("the server starts without any of its keys"))
     }
 
     /// Returns the commands that run a script in the server's data directory, as the server's user, in an ephemeral
     /// container.
-    fn run_in_data(&self, script: String, peer: Option<Target>) -> Option<Vec<Action>> {
+    fn build_commands_to_run_script_in_data_dir(
+        &self,
+        script: String,
+        peer: Option<ServerEndpoint>,
+    ) -> Option<Vec<RecoveryCommand>> {
         let storage = self.container.storage.as_ref()?;
         let mount = storage.volume.value()?.mount.find(self.object)?;
         // Kubernetes forbids subpath mounts in ephemeral containers.
@@ -272,10 +291,10 @@ impl Crash<'_> {
             fields["securityContext"] = context.clone();
         }
         let (pod, image) = (self.pod.clone(), self.container.image.clone());
-        let mut actions = vec![Action::Debug { pod, image, fields, script, peer: peer.map(Box::new) }];
+        let mut actions = vec![RecoveryCommand::Debug { pod, image, fields, script, peer: peer.map(Box::new) }];
         // Deleting the Pod avoids waiting for the kubelet's restart back-off of up to five minutes.
-        if keeps_data(self.container) && self.workload.object.kind != "Pod" {
-            actions.push(Action::kubectl("delete", self.pod, &[]));
+        if persists_data_on_claim(self.container) && self.workload.object.kind != "Pod" {
+            actions.push(RecoveryCommand::kubectl_command("delete", self.pod, &[]));
         }
         Some(actions)
     }

@@ -6,51 +6,51 @@ use crate::kubernetes::ObjectRef;
 
 /// A recovery step for an outage: the advice, the commands to run, and the data that may be lost.
 #[derive(Debug, Clone)]
-pub(crate) struct Cure {
+pub(crate) struct RecoveryStep {
     /// A description of the data that the step loses or puts at risk.
-    pub(crate) loss: Option<String>,
+    pub(crate) data_loss: Option<String>,
     pub(crate) advice: String,
     /// The commands to run, in order; empty if the user has to decide.
-    pub(crate) actions: Vec<Action>,
+    pub(crate) actions: Vec<RecoveryCommand>,
     /// The commands that later revert the step, if its change is only meant to be temporary.
-    pub(crate) undo: Vec<Action>,
+    pub(crate) undo: Vec<RecoveryCommand>,
 }
 
 /// One command of a recovery step.
 #[derive(Debug, Clone)]
-pub(crate) enum Action {
+pub(crate) enum RecoveryCommand {
     Send {
-        to: Target,
+        to: ServerEndpoint,
         words: Vec<String>,
     },
     /// Sends a command whose last argument is the password of another server.
     SendPassword {
-        to: Target,
+        to: ServerEndpoint,
         words: Vec<String>,
-        of: Box<Target>,
+        of: Box<ServerEndpoint>,
     },
     /// Saves a master's data to a new file on its volume, or else on the user's machine.
     KeepCopy {
-        of: Target,
+        of: ServerEndpoint,
     },
     /// Waits as long as the server's `INFO` contains `line`.
     WaitWhile {
-        on: Target,
+        on: ServerEndpoint,
         line: &'static str,
     },
     /// Forces a failover. A Sentinel refuses that for up to ten seconds, until it has a replica's fresh `INFO`.
     FailOver {
-        sentinel: Target,
+        sentinel: ServerEndpoint,
         name: String,
     },
     /// Gives each unassigned slot of a Cluster to a master.
     AssignSlots {
-        node: Target,
+        node: ServerEndpoint,
     },
     /// Reassigns a lost master's slots to the new node that replaced it, and makes `peers` forget the old node ID.
     ReturnSlots {
-        node: Target,
-        peers: Vec<Target>,
+        node: ServerEndpoint,
+        peers: Vec<ServerEndpoint>,
     },
     Kubectl {
         verb: &'static str,
@@ -65,24 +65,24 @@ pub(crate) enum Action {
         fields: Value,
         script: String,
         /// The Cluster node whose `CLUSTER NODES` output is passed to the script as its argument.
-        peer: Option<Box<Target>>,
+        peer: Option<Box<ServerEndpoint>>,
     },
 }
 
 /// The connection details with which a user can send commands to a server.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Target {
+pub(crate) struct ServerEndpoint {
     /// The host that the user named; empty if the server is reached with `kubectl exec` in its Pod.
     pub(crate) host: String,
     pub(crate) port: u16,
-    pub(crate) console: Option<Console>,
+    pub(crate) console: Option<ContainerCli>,
     pub(crate) needs_password: bool,
     pub(crate) has_expired_certificate: bool,
 }
 
 /// The command-line client, such as `redis-cli`, in a server's own container.
 #[derive(Debug, Clone)]
-pub(crate) struct Console {
+pub(crate) struct ContainerCli {
     pub(crate) pod: ObjectRef,
     pub(crate) container: String,
     pub(crate) program: String,
@@ -100,9 +100,9 @@ pub(crate) enum PasswordSource {
     File(String),
 }
 
-impl Cure {
-    pub(crate) fn new(advice: impl Into<String>, actions: Vec<Action>) -> Self {
-        Self { loss: None, advice: advice.into(), actions, undo: Vec::new() }
+impl RecoveryStep {
+    pub(crate) fn new(advice: impl Into<String>, actions: Vec<RecoveryCommand>) -> Self {
+        Self { data_loss: None, advice: advice.into(), actions, undo: Vec::new() }
     }
 
     pub(crate) fn without_command(advice: impl Into<String>) -> Self {
@@ -110,31 +110,31 @@ impl Cure {
     }
 
     /// Returns true if the step changes a field that the user's next deployment would overwrite.
-    pub(crate) fn changes_manifest(&self) -> bool {
+    pub(crate) fn changes_field_set_by_manifest(&self) -> bool {
         self.actions.iter().any(|action| {
-            let Action::Kubectl { verb, object, .. } = action else { return false };
+            let RecoveryCommand::Kubectl { verb, object, .. } = action else { return false };
             ["patch", "edit", "rollout undo", "set resources"].contains(verb) && object.kind != "PersistentVolumeClaim"
         })
     }
 
-    pub(crate) fn losing(self, loss: impl Into<String>) -> Self {
-        Self { loss: Some(loss.into()), ..self }
+    pub(crate) fn with_data_loss_warning(self, loss: impl Into<String>) -> Self {
+        Self { data_loss: Some(loss.into()), ..self }
     }
 }
 
-impl Action {
-    pub(crate) fn send(to: &Target, command: &[&str]) -> Self {
+impl RecoveryCommand {
+    pub(crate) fn redis_command(to: &ServerEndpoint, command: &[&str]) -> Self {
         Self::Send { to: to.clone(), words: to_strings(command) }
     }
 
-    pub(crate) fn kubectl(verb: &'static str, object: &ObjectRef, arguments: &[&str]) -> Self {
+    pub(crate) fn kubectl_command(verb: &'static str, object: &ObjectRef, arguments: &[&str]) -> Self {
         Self::Kubectl { verb, object: object.clone(), arguments: to_strings(arguments) }
     }
 }
 
-impl Console {
+impl ContainerCli {
     /// Returns the name of a tool's binary in an image, such as `valkey-cli` for `cli` in a Valkey image.
-    pub(crate) fn name_tool(image: &str, tool_suffix: &str) -> String {
+    pub(crate) fn tool_binary_name(image: &str, tool_suffix: &str) -> String {
         let name = image.rsplit('/').next().unwrap_or_default();
         let product = ["valkey", "keydb"].into_iter().find(|product| name.contains(product));
         format!("{}-{tool_suffix}", product.unwrap_or("redis"))

@@ -2,59 +2,62 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::{Member, Response, name_all};
-use super::sets::{ServerSet, group};
-use super::verdict::{Diagnosis, Verdict};
+use super::member::{QueryOutcome, RedisInstance, format_instance_names};
+use super::sets::{ServerSet, group_into_server_sets};
+use super::verdict::{Diagnosis, ServerSetVerdict};
 use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
 
 /// Returns the verdict of each set of servers, by the set's main workload. A workload with several sets, such as
 /// Sentinels that monitor several unknown masters, gets the worst verdict.
-pub(crate) fn judge_sets(members: &[Member]) -> BTreeMap<ObjectRef, Verdict> {
-    let mut by_namespace: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
+pub(crate) fn diagnose_all_server_sets(members: &[RedisInstance]) -> BTreeMap<ObjectRef, ServerSetVerdict> {
+    let mut by_namespace: BTreeMap<&str, Vec<&RedisInstance>> = BTreeMap::new();
     for member in members {
         by_namespace.entry(&member.shape.object.namespace).or_default().push(member);
     }
-    let mut verdicts: BTreeMap<ObjectRef, Verdict> = BTreeMap::new();
-    for set in by_namespace.values().flat_map(|members| group(members)) {
-        let lead = set
-            .members()
-            .min_by_key(|member| (member.is_sentinel, !member.shape.holds_master(), member.shape.upstreams.len()));
+    let mut verdicts: BTreeMap<ObjectRef, ServerSetVerdict> = BTreeMap::new();
+    for set in by_namespace.values().flat_map(|members| group_into_server_sets(members)) {
+        let lead = set.servers_and_sentinels().min_by_key(|member| {
+            (member.is_sentinel, !member.shape.must_contain_master(), member.shape.master_hosts.len())
+        });
         let Some(workload) = lead.map(|lead| lead.shape.object.clone()) else { continue };
-        let diagnosis = diagnose(&set);
+        let diagnosis = diagnose_server_set(&set);
         if let Some(verdict) = verdicts.get_mut(&workload) {
-            verdict.worsen(&diagnosis);
+            verdict.replace_diagnosis_if_worse(&diagnosis);
             continue;
         }
-        let mut others: BTreeSet<ObjectRef> = set.members().map(|member| member.shape.object.clone()).collect();
+        let mut others: BTreeSet<ObjectRef> =
+            set.servers_and_sentinels().map(|member| member.shape.object.clone()).collect();
         others.remove(&workload);
-        verdicts.insert(workload.clone(), Verdict { workload, others: others.into_iter().collect(), diagnosis });
+        verdicts
+            .insert(workload.clone(), ServerSetVerdict { workload, others: others.into_iter().collect(), diagnosis });
     }
     verdicts
 }
 
 /// Returns the worst diagnosis of a set. Among equally bad diagnoses the first wins, so causes are checked before
 /// effects.
-fn diagnose(set: &ServerSet) -> Diagnosis {
-    let is_cluster = set.servers.iter().any(|server| server.number("cluster_enabled") == 1);
+fn diagnose_server_set(set: &ServerSet) -> Diagnosis {
+    let is_cluster = set.servers.iter().any(|server| server.info_number("cluster_enabled") == 1);
     let masters = set.masters();
-    let has_masters = if is_cluster { cluster::has_all_masters(set) } else { !masters.is_empty() };
-    let mut diagnoses = server::check_blocked(set, has_masters);
-    diagnoses.extend(services::check_policies(set));
+    let has_masters = if is_cluster { cluster::are_all_masters_accounted_for(set) } else { !masters.is_empty() };
+    let mut diagnoses = server::diagnose_instances_rejecting_clients(set, has_masters);
+    diagnoses.extend(services::diagnose_blocking_network_policy(set));
     if is_cluster {
-        diagnoses.extend(cluster::check(set));
-        diagnoses.extend(masters.iter().filter_map(|master| server::check_writes(set, master)));
+        diagnoses.extend(cluster::diagnose_cluster(set));
+        diagnoses.extend(masters.iter().filter_map(|master| server::diagnose_refused_writes(set, master)));
     } else {
-        diagnoses.extend(check_replicated(set));
+        diagnoses.extend(diagnose_non_cluster_set(set));
     }
-    if let Some(down) = set.members().find(|member| member.response == Response::Down && has_masters) {
+    if let Some(down) = set.servers_and_sentinels().find(|member| member.response == QueryOutcome::Down && has_masters)
+    {
         diagnoses.push(Diagnosis::degraded(OutageCause::ServerDown, format!("{} is not running", down.name)));
     }
-    diagnoses.extend(sentinels::check_down(set));
-    diagnoses.extend(server::check_silent(set, has_masters));
-    for member in set.members() {
-        if let Response::Unasked(needs) = &member.response {
+    diagnoses.extend(sentinels::diagnose_all_sentinels_down(set));
+    diagnoses.extend(server::diagnose_unresponsive_server(set, has_masters));
+    for member in set.servers_and_sentinels() {
+        if let QueryOutcome::NotQueried(needs) = &member.response {
             diagnoses.push(Diagnosis::unknown(format!("a verdict requires {needs}")));
         }
     }
@@ -62,23 +65,23 @@ fn diagnose(set: &ServerSet) -> Diagnosis {
         [] => Diagnosis::unknown("its master was not asked"),
         _ if is_cluster => Diagnosis::serving("every slot has a master".to_owned()),
         [only] => Diagnosis::serving(format!("{} takes writes", only.name)),
-        all => Diagnosis::serving(format!("{} take writes, each for its own data", name_all(all))),
+        all => Diagnosis::serving(format!("{} take writes, each for its own data", format_instance_names(all))),
     })
 }
 
-fn check_replicated(set: &ServerSet) -> Vec<Diagnosis> {
-    let mut roles = Vec::from_iter(sentinels::check_master(set));
-    roles.extend(replication::check_masters(set));
-    roles.extend(sentinels::check_agreement(set));
-    roles.extend(services::check(set));
+fn diagnose_non_cluster_set(set: &ServerSet) -> Vec<Diagnosis> {
+    let mut roles = Vec::from_iter(sentinels::diagnose_master_reported_down(set));
+    roles.extend(replication::diagnose_missing_or_multiple_masters(set));
+    roles.extend(sentinels::diagnose_sentinel_reporting_wrong_master(set));
+    roles.extend(services::diagnose_service_routing(set));
     let masters = set.masters();
-    let links = replication::check_replicas(set);
+    let links = replication::diagnose_disconnected_replica(set);
     let is_in_order = roles.is_empty() && links.is_none() && !masters.is_empty();
 
-    let mut diagnoses = Vec::from_iter(sentinels::check_merged(set));
-    diagnoses.extend(sentinels::check_tilt(set));
-    let writes = masters.iter().filter_map(|master| server::check_writes(set, master));
-    if !is_in_order && sentinels::is_failing_over(set) {
+    let mut diagnoses = Vec::from_iter(sentinels::diagnose_foreign_sentinels(set));
+    diagnoses.extend(sentinels::diagnose_tilt_mode(set));
+    let writes = masters.iter().filter_map(|master| server::diagnose_refused_writes(set, master));
+    if !is_in_order && sentinels::is_failover_in_progress(set) {
         diagnoses.push(Diagnosis::unknown("a failover is in progress"));
         diagnoses.extend(writes.filter(|diagnosis| diagnosis.fault != Some(OutageCause::TooFewReplicas)));
         return diagnoses;
@@ -97,6 +100,6 @@ fn check_replicated(set: &ServerSet) -> Vec<Diagnosis> {
         }
         diagnoses.push(link);
     }
-    diagnoses.extend(sentinels::check_quorum(set));
+    diagnoses.extend(sentinels::diagnose_missing_quorum(set));
     diagnoses
 }

@@ -13,13 +13,13 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| toml::from_str(include_str!("la
 struct Table {
     relayed: String,
     recoveries: Vec<String>,
-    rows: Vec<LastWords>,
+    rows: Vec<KnownFailureMessage>,
 }
 
 /// A known failure message of a server, as one row of `last_words.toml`. That file documents the fields.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct LastWords {
+pub(crate) struct KnownFailureMessage {
     pub(crate) fault: OutageCause,
     signs: Vec<Vec<String>>,
     unless: Option<String>,
@@ -30,18 +30,18 @@ pub(crate) struct LastWords {
     pub(crate) advice_with_fs_group: Option<String>,
 }
 
-impl LastWords {
-    pub(crate) fn find(server_log: &str) -> Option<&'static Self> {
+impl KnownFailureMessage {
+    pub(crate) fn find_in_log(server_log: &str) -> Option<&'static Self> {
         let is_current = |line: &&str| !TABLE.recoveries.iter().any(|recovery| line.contains(recovery));
         let mut lines: Vec<&str> = server_log.lines().rev().take_while(is_current).collect();
         lines.retain(|line| !line.contains(&TABLE.relayed));
         TABLE.rows.iter().find(|row| {
-            lines.iter().any(|line| row.matches(line))
+            lines.iter().any(|line| row.matches_log_line(line))
                 && !row.unless.as_ref().is_some_and(|text| server_log.contains(text))
         })
     }
 
-    fn matches(&self, log_line: &str) -> bool {
+    fn matches_log_line(&self, log_line: &str) -> bool {
         self.signs.iter().any(|pattern| pattern.iter().all(|text| log_line.contains(text)))
     }
 }
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     fn fault(output: &str) -> Option<OutageCause> {
-        LastWords::find(output).map(|row| row.fault)
+        KnownFailureMessage::find_in_log(output).map(|row| row.fault)
     }
 
     #[test]

@@ -5,29 +5,29 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use super::cure::{Action, Target};
-use super::shape::Shape;
+use super::cure::{RecoveryCommand, ServerEndpoint};
+use super::shape::DeclaredSetup;
 use crate::kubernetes::ObjectRef;
 use crate::workload::{Answers, Fields};
 
 /// The length of the longest DNS name.
-const MAX_HOST: usize = 253;
+const MAX_HOST_LENGTH: usize = 253;
 
 /// A Redis server or Sentinel that is running, or should be.
 #[derive(Debug, Clone)]
-pub(crate) struct Member {
+pub(crate) struct RedisInstance {
     /// The name of the member's Pod, or the address at which the member was queried.
     pub(crate) name: String,
-    pub(crate) shape: Arc<Shape>,
+    pub(crate) shape: Arc<DeclaredSetup>,
     pub(crate) is_sentinel: bool,
-    pub(crate) response: Response,
+    pub(crate) response: QueryOutcome,
     pub(crate) answers: Answers,
     /// The peer addresses in a Cluster node's table; empty unless the node misses slots and supports `CLUSTER SHARDS`.
-    pub(crate) peers: Vec<Address>,
+    pub(crate) peers: Vec<HostPort>,
     /// The member's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
     pub(crate) announced: Fields,
-    pub(crate) target: Target,
-    pub(crate) pod: Option<MemberPod>,
+    pub(crate) target: ServerEndpoint,
+    pub(crate) pod: Option<InstancePod>,
     /// The lower of the running container's memory limit and the limit in the Pod template, in bytes.
     pub(crate) limit: Option<u64>,
     pub(crate) certificate_file: Option<String>,
@@ -39,19 +39,19 @@ pub(crate) struct Member {
 
 /// The outcome of querying a server or Sentinel.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Response {
+pub(crate) enum QueryOutcome {
     Answered,
     /// The server is running, but rejects every client.
-    Blocked(Block),
+    Blocked(RejectionReason),
     /// The server's Pod or container is not running.
     Down,
     /// The server was not queried, or only Plimsoll's own access failed. The text completes "a verdict requires …".
-    Unasked(String),
+    NotQueried(String),
 }
 
 /// The reason why a running server rejects every client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Block {
+pub(crate) enum RejectionReason {
     Loading,
     /// The server is stuck in a script. The text is the command, such as `SCRIPT`, whose `KILL` subcommand stops it.
     Busy(&'static str),
@@ -61,7 +61,7 @@ pub(crate) enum Block {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct MemberPod {
+pub(crate) struct InstancePod {
     pub(crate) object: ObjectRef,
     pub(crate) ip: String,
     pub(crate) labels: Map<String, Value>,
@@ -70,35 +70,35 @@ pub(crate) struct MemberPod {
 
 /// A host and a port that are safe to print.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Address {
+pub(crate) struct HostPort {
     pub(super) host: String,
     pub(super) port: u16,
 }
 
-impl Address {
+impl HostPort {
     /// Reads an address from two fields of a server's reply. The reply is untrusted, so an invalid host name becomes
     /// `?`.
-    pub(crate) fn read(fields: &Fields, host: &str, port: &str) -> Option<Self> {
+    pub(crate) fn from_reply_fields(fields: &Fields, host: &str, port: &str) -> Option<Self> {
         let host = fields.text(host)?;
-        let host = if is_host(host) { host } else { "?" };
+        let host = if is_valid_host_name(host) { host } else { "?" };
         Some(Self { host: host.to_owned(), port: fields.text(port)?.parse().ok()? })
     }
 }
 
-fn is_host(text: &str) -> bool {
-    (1..=MAX_HOST).contains(&text.len())
+fn is_valid_host_name(text: &str) -> bool {
+    (1..=MAX_HOST_LENGTH).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte))
 }
 
-impl fmt::Display for Address {
+impl fmt::Display for HostPort {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}:{}", self.host, self.port)
     }
 }
 
-impl Member {
+impl RedisInstance {
     /// Creates a member without any replies, Pod or connection details.
-    pub(crate) fn new(name: String, shape: &Arc<Shape>, response: Response) -> Self {
+    pub(crate) fn new(name: String, shape: &Arc<DeclaredSetup>, response: QueryOutcome) -> Self {
         Self {
             name,
             shape: Arc::clone(shape),
@@ -107,7 +107,7 @@ impl Member {
             answers: Answers::default(),
             peers: Vec::new(),
             announced: Fields::default(),
-            target: Target::default(),
+            target: ServerEndpoint::default(),
             pod: None,
             limit: None,
             certificate_file: None,
@@ -117,55 +117,58 @@ impl Member {
     }
 
     /// Returns the value of an `INFO` field; empty if the field is missing.
-    pub(crate) fn text(&self, field: &str) -> &str {
+    pub(crate) fn info_text(&self, field: &str) -> &str {
         self.answers.info.text(field).unwrap_or_default()
     }
 
     /// Returns the value of a numeric `INFO` field; 0 if the field is missing.
-    pub(super) fn number(&self, field: &str) -> u64 {
+    pub(super) fn info_number(&self, field: &str) -> u64 {
         self.answers.info.number(field).unwrap_or(0)
     }
 
     pub(super) fn is_master(&self) -> bool {
-        self.response == Response::Answered && self.text("role") == "master"
+        self.response == QueryOutcome::Answered && self.info_text("role") == "master"
     }
 
     pub(super) fn is_replica(&self) -> bool {
-        self.response == Response::Answered && self.text("role") == "slave"
+        self.response == QueryOutcome::Answered && self.info_text("role") == "slave"
     }
 
-    pub(super) fn is_linked(&self) -> bool {
-        self.text("master_link_status") == "up"
+    pub(super) fn is_master_link_up(&self) -> bool {
+        self.info_text("master_link_status") == "up"
     }
 
     /// Returns the seconds for which a replica has been disconnected from its master; `None` while it is connected or
     /// syncing.
-    pub(super) fn seconds_unlinked(&self) -> Option<u64> {
-        let uptime = self.number("uptime_in_seconds");
+    pub(super) fn seconds_since_master_link_down(&self) -> Option<u64> {
+        let uptime = self.info_number("uptime_in_seconds");
         let since = self.answers.info.number("master_link_down_since_seconds").unwrap_or(uptime);
         self.answers.is_master_link_down().then_some(since.min(uptime))
     }
 
     /// Returns true if a replica of this master is waiting for its full sync, or receiving it.
-    pub(super) fn feeds_new_replica(&self) -> bool {
-        usize::try_from(self.number("connected_slaves"))
+    pub(super) fn has_replica_in_full_sync(&self) -> bool {
+        usize::try_from(self.info_number("connected_slaves"))
             .is_ok_and(|all| all > self.answers.list_replicas_in_state("online").len())
     }
 
-    pub(super) fn upstream(&self) -> Option<Address> {
-        Address::read(&self.answers.info, "master_host", "master_port")
+    pub(super) fn master_address(&self) -> Option<HostPort> {
+        HostPort::from_reply_fields(&self.answers.info, "master_host", "master_port")
     }
 
     /// Returns true if this server replicates from `other`, or is configured to.
-    pub(super) fn follows(&self, other: &Self) -> bool {
-        let Some(upstream) = self.upstream() else { return false };
-        let history = self.text("master_replid");
-        other.is_at(&upstream)
-            || (self.is_linked() && other.is_master() && !history.is_empty() && history == other.text("master_replid"))
+    pub(super) fn is_replica_of(&self, other: &Self) -> bool {
+        let Some(upstream) = self.master_address() else { return false };
+        let history = self.info_text("master_replid");
+        other.has_address(&upstream)
+            || (self.is_master_link_up()
+                && other.is_master()
+                && !history.is_empty()
+                && history == other.info_text("master_replid"))
     }
 
     /// Sums a keyspace counter of `INFO`, `keys` or `expires`, over all of the server's databases.
-    pub(super) fn count(&self, counter_name: &str) -> u64 {
+    pub(super) fn sum_keyspace_counter(&self, counter_name: &str) -> u64 {
         let mut sum: u64 = 0;
         for (_, database) in self.answers.info.iter().filter(|(name, _)| name.starts_with("db")) {
             let count =
@@ -177,20 +180,20 @@ impl Member {
 
     /// Returns the address at which other servers reach this member; `None` if it was queried through the user's own
     /// tunnel.
-    pub(super) fn address(&self) -> Option<Address> {
-        let direct = self.own_address()?;
-        let role = if self.number("cluster_enabled") == 1 { "cluster" } else { "replica" };
-        let host = self.announced.text(&format!("{role}-announce-ip")).filter(|host| is_host(host));
+    pub(super) fn address_known_to_peers(&self) -> Option<HostPort> {
+        let direct = self.address_ignoring_announce_directives()?;
+        let role = if self.info_number("cluster_enabled") == 1 { "cluster" } else { "replica" };
+        let host = self.announced.text(&format!("{role}-announce-ip")).filter(|host| is_valid_host_name(host));
         let port = self.announced_port(&format!("{role}-announce-port")).unwrap_or(direct.port);
-        Some(Address { host: host.map_or(direct.host, str::to_owned), port })
+        Some(HostPort { host: host.map_or(direct.host, str::to_owned), port })
     }
 
     pub(super) fn announced_port(&self, directive: &str) -> Option<u16> {
         self.announced.text(directive)?.parse().ok().filter(|port| *port > 0)
     }
 
-    fn own_address(&self) -> Option<Address> {
-        let Target { host, port, .. } = &self.target;
+    fn address_ignoring_announce_directives(&self) -> Option<HostPort> {
+        let ServerEndpoint { host, port, .. } = &self.target;
         let host = match &self.pod {
             Some(pod) => pod.ip.as_str(),
             None if self.answers.info.number("tcp_port").is_some_and(|direct| direct != u64::from(*port)) => {
@@ -199,40 +202,42 @@ impl Member {
             None if host == "localhost" => "127.0.0.1",
             None => host.as_str(),
         };
-        (!host.is_empty()).then(|| Address { host: host.to_owned(), port: *port })
+        (!host.is_empty()).then(|| HostPort { host: host.to_owned(), port: *port })
     }
 
-    pub(super) fn is_at(&self, address: &Address) -> bool {
-        if self.address().as_ref() == Some(address) {
+    pub(super) fn has_address(&self, address: &HostPort) -> bool {
+        if self.address_known_to_peers().as_ref() == Some(address) {
             return true;
         }
         if address.port != self.target.port {
             return false;
         }
         let names_pod = self.pod.as_ref().is_some_and(|pod| address.host.split('.').next() == Some(&pod.object.name));
-        let is_named = (names_pod || self.shape.replicas == Some(1)) && self.shape.answers_to(&address.host);
-        is_named || self.own_address().as_ref() == Some(address)
+        let is_named = (names_pod || self.shape.replicas == Some(1)) && self.shape.has_dns_name(&address.host);
+        is_named || self.address_ignoring_announce_directives().as_ref() == Some(address)
     }
 
-    pub(super) fn send(&self, command: &[&str]) -> Action {
-        Action::send(&self.target, command)
+    pub(super) fn build_redis_command(&self, command: &[&str]) -> RecoveryCommand {
+        RecoveryCommand::redis_command(&self.target, command)
     }
 
-    pub(super) fn configure(&self, directive: &str, value: &str) -> Action {
-        self.send(&["CONFIG", "SET", directive, value])
+    pub(super) fn build_config_set_command(&self, directive: &str, value: &str) -> RecoveryCommand {
+        self.build_redis_command(&["CONFIG", "SET", directive, value])
     }
 
     /// Returns the command that shows the member's log, or its `INFO` if the member's container is unknown.
-    pub(super) fn inspect(&self) -> Action {
+    pub(super) fn build_logs_or_info_command(&self) -> RecoveryCommand {
         match &self.target.console {
-            Some(console) => Action::kubectl("logs", &console.pod, &["-c", &console.container, "--tail", "50"]),
-            None => self.send(&["INFO"]),
+            Some(console) => {
+                RecoveryCommand::kubectl_command("logs", &console.pod, &["-c", &console.container, "--tail", "50"])
+            }
+            None => self.build_redis_command(&["INFO"]),
         }
     }
 }
 
 /// Formats the members' names for a message: `a`, `a and b`, or `a and 2 more`.
-pub(super) fn name_all(members: &[&Member]) -> String {
+pub(super) fn format_instance_names(members: &[&RedisInstance]) -> String {
     match members {
         [] => String::new(),
         [only] => only.name.clone(),

@@ -22,10 +22,10 @@ mod shape;
 mod tests;
 mod verdict;
 
-pub(crate) use self::crash::{Crash, Revision};
-pub(crate) use self::cure::{Action, Console, Cure, PasswordSource, Target};
-pub(crate) use self::judge::judge_sets;
-pub(crate) use self::last_words::LastWords;
-pub(crate) use self::member::{Address, Block, Member, MemberPod, Response};
-pub(crate) use self::shape::{FrontProxy, Shape, has_data_in_pod};
-pub(crate) use self::verdict::{Diagnosis, ServingState, Verdict};
+pub(crate) use self::crash::{CrashingContainer, PreviousRevision};
+pub(crate) use self::cure::{ContainerCli, PasswordSource, RecoveryCommand, RecoveryStep, ServerEndpoint};
+pub(crate) use self::judge::diagnose_all_server_sets;
+pub(crate) use self::last_words::KnownFailureMessage;
+pub(crate) use self::member::{HostPort, InstancePod, QueryOutcome, RedisInstance, RejectionReason};
+pub(crate) use self::shape::{DeclaredSetup, FrontProxy, persists_data_on_ephemeral_volume};
+pub(crate) use self::verdict::{Diagnosis, ServerSetVerdict, ServingState};

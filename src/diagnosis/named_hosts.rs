@@ -7,7 +7,11 @@ use crate::kubernetes::{Inventory, array_at, find_hosts_in_line, strings_at, tex
 use crate::workload::Workload;
 
 /// Lists the possible host names in a workload's commands, environment variables and ConfigMaps.
-pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+pub(super) fn list_hosts_in_scripts_and_settings(
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<String> {
     let Some(template) = workload.template.find(object) else { return Vec::new() };
     let namespace = &workload.object.namespace;
     let volumes = array_at(template, "/spec/volumes");
@@ -29,7 +33,7 @@ pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &
     }
     let mut hosts = Vec::new();
     for line in texts.iter().flat_map(|text| text.lines()).filter(|line| !line.trim_start().starts_with('#')) {
-        hosts.extend(read_line(line, namespace));
+        hosts.extend(list_hosts_in_line(line, namespace));
     }
     hosts.sort_unstable();
     hosts.dedup();
@@ -38,7 +42,7 @@ pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &
 
 /// Lists the possible host names in one line. A bare name such as `redis` may also be a user or a directory, so it
 /// counts only if `find_hosts` recognises it as a host.
-fn read_line(line: &str, namespace: &str) -> Vec<String> {
+fn list_hosts_in_line(line: &str, namespace: &str) -> Vec<String> {
     let mut hosts = Vec::new();
     for word in line.split(|letter: char| !letter.is_ascii_alphanumeric() && !".-_/".contains(letter)) {
         if word.contains(['.', '-']) && !word.contains(['/', '_']) {
@@ -59,7 +63,7 @@ mod tests {
 
     #[test]
     fn finds_hosts_in_any_syntax_but_not_users_or_folders() {
-        let names = |line: &str, host: &str| read_line(line, "shop").iter().any(|found| found == host);
+        let names = |line: &str, host: &str| list_hosts_in_line(line, "shop").iter().any(|found| found == host);
         assert!(names("IP=$(nslookup cart-0.cart|tail -1)", "cart-0.cart"));
         assert!(names("nodes=cart-0.cart,cart-1.cart", "cart-1.cart"));
         assert!(names("ping ${MASTER:-cart-0.cart}", "cart-0.cart"));

@@ -1,7 +1,7 @@
 //! Diagnoses the faults of a single server: rejecting all clients, or refusing writes as a master.
 
-use super::cure::{Action, Cure};
-use super::member::{Block, Member, Response, name_all};
+use super::cure::{RecoveryCommand, RecoveryStep};
+use super::member::{QueryOutcome, RedisInstance, RejectionReason, format_instance_names};
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
 use crate::rules::OutageCause;
@@ -14,20 +14,23 @@ const LONG_PAUSE_MILLISECONDS: u64 = 30_000;
 
 /// Diagnoses the members that reject all clients. Their roles are unknown, so they count as an outage only if no master
 /// remains.
-pub(super) fn check_blocked(set: &ServerSet, has_masters: bool) -> Vec<Diagnosis> {
+pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_masters: bool) -> Vec<Diagnosis> {
     let mut diagnoses = Vec::new();
-    for member in set.members() {
-        let Response::Blocked(block) = member.response else { continue };
+    for member in set.servers_and_sentinels() {
+        let QueryOutcome::Blocked(block) = member.response else { continue };
         let may_serve = if member.is_sentinel {
-            set.sentinels.iter().any(|other| matches!(other.response, Response::Answered | Response::Unasked(_)))
+            set.sentinels
+                .iter()
+                .any(|other| matches!(other.response, QueryOutcome::Answered | QueryOutcome::NotQueried(_)))
         } else {
-            has_masters || (!set.unasked().is_empty() && !set.servers.iter().any(|other| other.follows(member)))
+            has_masters
+                || (!set.unqueried_servers().is_empty() && !set.servers.iter().any(|other| other.is_replica_of(member)))
         };
         // A replica reports `LOADING` during each full sync, so loading is ignored while the set can still serve.
-        if block != Block::Loading || !may_serve {
-            let equally_blocked: Vec<&Member> =
-                set.members().filter(|other| other.response == member.response).collect();
-            diagnoses.push(describe_block(block, member, &equally_blocked).degraded_if(may_serve));
+        if block != RejectionReason::Loading || !may_serve {
+            let equally_blocked: Vec<&RedisInstance> =
+                set.servers_and_sentinels().filter(|other| other.response == member.response).collect();
+            diagnoses.push(diagnose_client_rejection(block, member, &equally_blocked).soften_to_degraded_if(may_serve));
         }
     }
     diagnoses
@@ -35,130 +38,157 @@ pub(super) fn check_blocked(set: &ServerSet, has_masters: bool) -> Vec<Diagnosis
 
 /// Diagnoses a server that does not answer. That does not prove an outage, because a port-forward can't reach a server
 /// that binds only its Pod's IP.
-pub(super) fn check_silent(set: &ServerSet, has_masters: bool) -> Option<Diagnosis> {
-    let server = set.unasked().into_iter().find(|server| server.is_silent)?;
-    let Response::Unasked(needs) = &server.response else { return None };
+pub(super) fn diagnose_unresponsive_server(set: &ServerSet, has_masters: bool) -> Option<Diagnosis> {
+    let server = set.unqueried_servers().into_iter().find(|server| server.is_silent)?;
+    let QueryOutcome::NotQueried(needs) = &server.response else { return None };
     let advice =
         format!("{} does not answer, and may be down; see in its log whether and where it listens", server.name);
     Some(Diagnosis {
         may_be_down: !has_masters,
-        cure: server.target.console.is_some().then(|| Cure::new(advice, vec![server.inspect()])),
+        cure: server
+            .target
+            .console
+            .is_some()
+            .then(|| RecoveryStep::new(advice, vec![server.build_logs_or_info_command()])),
         ..Diagnosis::unknown(format!("a verdict requires {needs}"))
     })
 }
 
-fn describe_block(block: Block, member: &Member, equally_blocked: &[&Member]) -> Diagnosis {
+fn diagnose_client_rejection(
+    block: RejectionReason,
+    member: &RedisInstance,
+    equally_blocked: &[&RedisInstance],
+) -> Diagnosis {
     let name = &member.name;
     match block {
-        Block::Loading => describe_loading(member),
-        Block::Busy(command) => {
+        RejectionReason::Loading => diagnose_dataset_loading(member),
+        RejectionReason::Busy(command) => {
             let advice =
                 "stop the script; if it has written already, only SHUTDOWN NOSAVE does, which drops unsaved data";
             Diagnosis::outage(OutageCause::Busy, format!("{name} is stuck in a script, and clients get BUSY"))
-                .cured_by(Cure::new(advice, vec![member.send(&[command, "KILL"])]))
+                .with_recovery_step(RecoveryStep::new(advice, vec![member.build_redis_command(&[command, "KILL"])]))
         }
-        Block::NoFreeConnection => {
+        RejectionReason::NoFreeConnection => {
             let advice =
                 "restart the server, or the client that holds the connections; then raise maxclients or set timeout";
             Diagnosis::outage(
                 OutageCause::NoFreeConnection,
                 format!("{name} has reached maxclients, and refuses new clients"),
             )
-            .cured_by(restart(&[member], advice))
+            .with_recovery_step(plan_pod_restart(&[member], advice))
         }
-        Block::CertificateExpired => {
-            let message = format!("the certificate of {} has expired", name_all(equally_blocked));
-            Diagnosis::outage(OutageCause::CertificateExpired, message).cured_by(reload_certificates(equally_blocked))
+        RejectionReason::CertificateExpired => {
+            let message = format!("the certificate of {} has expired", format_instance_names(equally_blocked));
+            Diagnosis::outage(OutageCause::CertificateExpired, message)
+                .with_recovery_step(plan_certificate_reload(equally_blocked))
         }
-        Block::PasswordRefused => {
+        RejectionReason::PasswordRefused => {
             let message =
                 format!("{name} refuses the password in its Secret, so each client that restarts is locked out");
             let advice = "put the old password back, or restart the servers and then the clients that still use it";
-            Diagnosis::outage(OutageCause::PasswordRefused, message).cured_by(restart(equally_blocked, advice))
+            Diagnosis::outage(OutageCause::PasswordRefused, message)
+                .with_recovery_step(plan_pod_restart(equally_blocked, advice))
         }
     }
 }
 
-fn describe_loading(member: &Member) -> Diagnosis {
-    let wait = Action::WaitWhile { on: member.target.clone(), line: "loading:1" };
+fn diagnose_dataset_loading(member: &RedisInstance) -> Diagnosis {
+    let wait = RecoveryCommand::WaitWhile { on: member.target.clone(), line: "loading:1" };
     Diagnosis::outage(OutageCause::Loading, format!("{} is loading its data, and clients get LOADING", member.name))
-        .cured_by(Cure::new("wait until it has loaded; a restart begins again", vec![wait]))
+        .with_recovery_step(RecoveryStep::new("wait until it has loaded; a restart begins again", vec![wait]))
 }
 
-fn restart(members: &[&Member], advice: &str) -> Cure {
+fn plan_pod_restart(members: &[&RedisInstance], advice: &str) -> RecoveryStep {
     let pods = members.iter().filter_map(|member| member.pod.as_ref());
-    guard_restart(members, advice, pods.map(|pod| Action::kubectl("delete", &pod.object, &[])).collect())
+    plan_restart_with_commands_only_if_data_survives(
+        members,
+        advice,
+        pods.map(|pod| RecoveryCommand::kubectl_command("delete", &pod.object, &[])).collect(),
+    )
 }
 
 /// Builds a step that restarts Pods. It includes `actions` only if the Pods would be recreated with their data.
-fn guard_restart(members: &[&Member], advice: &str, actions: Vec<Action>) -> Cure {
+fn plan_restart_with_commands_only_if_data_survives(
+    members: &[&RedisInstance],
+    advice: &str,
+    actions: Vec<RecoveryCommand>,
+) -> RecoveryStep {
     if members.iter().any(|member| member.shape.object.kind == "Pod") {
-        return Cure::without_command(format!("{advice}; nothing creates this Pod again if you delete it"));
+        return RecoveryStep::without_command(format!("{advice}; nothing creates this Pod again if you delete it"));
     }
     if members.iter().all(|member| member.shape.keeps_data) {
-        return Cure::new(advice, actions);
+        return RecoveryStep::new(advice, actions);
     }
-    Cure::without_command(advice).losing("a restart drops all data that is not saved on a claim")
+    RecoveryStep::without_command(advice)
+        .with_data_loss_warning("a restart drops all data that is not saved on a claim")
 }
 
 /// Returns the step that changes a directive with `CONFIG SET`. The step has no command if `CONFIG` is disabled, or if
 /// an operator may revert the change.
-fn reconfigure(server: &Member, advice: &str, directive: &str, value: &str) -> Cure {
-    if server.shape.has_operator() && server.answers.config.text(directive).is_some() {
-        return Cure::without_command(format!("{advice}; do so in its resource, or the operator may set it back"));
+fn plan_config_set(server: &RedisInstance, advice: &str, directive: &str, value: &str) -> RecoveryStep {
+    if server.shape.is_operator_managed() && server.answers.config.text(directive).is_some() {
+        return RecoveryStep::without_command(format!(
+            "{advice}; do so in its resource, or the operator may set it back"
+        ));
     }
     if server.lacks_config {
         let advice = format!("{advice}; CONFIG is disabled, so edit the workload, which restarts its Pods");
-        return guard_restart(&[server], &advice, Vec::new());
+        return plan_restart_with_commands_only_if_data_survives(&[server], &advice, Vec::new());
     }
-    Cure::new(advice, vec![server.configure(directive, value)])
+    RecoveryStep::new(advice, vec![server.build_config_set_command(directive, value)])
 }
 
-fn reload_certificates(members: &[&Member]) -> Cure {
+fn plan_certificate_reload(members: &[&RedisInstance]) -> RecoveryStep {
     let mut actions = Vec::new();
     for member in members {
         match &member.certificate_file {
             // A Sentinel has no `CONFIG` command, so it needs a restart to load the certificate.
             Some(file) if !member.is_sentinel && !member.lacks_config => {
-                actions.push(member.configure("tls-cert-file", file));
+                actions.push(member.build_config_set_command("tls-cert-file", file));
             }
-            _ => return restart(members, "renew the certificate unless that is done, then restart the servers"),
+            _ => {
+                return plan_pod_restart(members, "renew the certificate unless that is done, then restart the servers");
+            }
         }
     }
     let advice = "renew the certificate unless that is done, then reload it over an unverified connection";
-    Cure::new(advice, actions)
+    RecoveryStep::new(advice, actions)
 }
 
 /// Diagnoses why a master refuses writes; `None` if no such fault is found.
-pub(super) fn check_writes(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
-    if master.number("loading") == 1 {
-        return Some(describe_loading(master));
+pub(super) fn diagnose_refused_writes(set: &ServerSet, master: &RedisInstance) -> Option<Diagnosis> {
+    if master.info_number("loading") == 1 {
+        return Some(diagnose_dataset_loading(master));
     }
     let diagnoses = [
-        check_protection(master),
-        check_memory(set, master),
-        check_saves(master),
-        check_good_replicas(master),
-        check_pause(master),
+        diagnose_protected_mode(master),
+        diagnose_maxmemory_reached(set, master),
+        diagnose_failing_persistence(master),
+        diagnose_too_few_replicas_to_write(master),
+        diagnose_long_client_pause(master),
     ];
     diagnoses.into_iter().flatten().min_by_key(|diagnosis| diagnosis.state)
 }
 
 /// Diagnoses a master whose protected mode rejects clients. The audit's port-forward arrives from loopback and is
 /// accepted, so only `rejected_connections` shows the fault.
-fn check_protection(master: &Member) -> Option<Diagnosis> {
+fn diagnose_protected_mode(master: &RedisInstance) -> Option<Diagnosis> {
     let config = &master.answers.config;
     // Up to Redis 6, any `bind` directive switches protected mode off.
-    let is_bound = master.text("redis_version").starts_with("6.") && config.text("bind") != Some("");
+    let is_bound = master.info_text("redis_version").starts_with("6.") && config.text("bind") != Some("");
     let is_protected = config.text("protected-mode") == Some("yes") && !is_bound && !master.target.needs_password;
     // Without a Service, the server may be meant only for its own Pod, and the rejections may be the kubelet's probes.
     let has_service = master.shape.services.iter().any(|service| service.ports.contains(&master.target.port));
-    if !is_protected || !has_service || master.target.console.is_none() || master.number("rejected_connections") == 0 {
+    if !is_protected
+        || !has_service
+        || master.target.console.is_none()
+        || master.info_number("rejected_connections") == 0
+    {
         return None;
     }
     let advice = "give it a password, or turn protected mode off, which admits everybody who reaches the Pod";
     let message = format!("{} is in protected mode, so clients in other Pods get DENIED", master.name);
-    Some(Diagnosis::outage(OutageCause::ProtectedMode, message).cured_by(reconfigure(
+    Some(Diagnosis::outage(OutageCause::ProtectedMode, message).with_recovery_step(plan_config_set(
         master,
         advice,
         "protected-mode",
@@ -166,17 +196,17 @@ fn check_protection(master: &Member) -> Option<Diagnosis> {
     )))
 }
 
-fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
-    let (used, maxmemory) = (master.answers.bytes_counted_for_maxmemory()?, master.number(MAXMEMORY));
-    let reason = match master.text("maxmemory_policy") {
+fn diagnose_maxmemory_reached(set: &ServerSet, master: &RedisInstance) -> Option<Diagnosis> {
+    let (used, maxmemory) = (master.answers.bytes_counted_for_maxmemory()?, master.info_number(MAXMEMORY));
+    let reason = match master.info_text("maxmemory_policy") {
         "noeviction" => "its policy is noeviction",
-        policy if policy.starts_with("volatile-") && master.count("expires") == 0 => "no key has a TTL",
-        _ if master.count("keys") == 0 => "it has no key left to evict",
+        policy if policy.starts_with("volatile-") && master.sum_keyspace_counter("expires") == 0 => "no key has a TTL",
+        _ if master.sum_keyspace_counter("keys") == 0 => "it has no key left to evict",
         _ => return None,
     };
     // Redis frees the buffers of a refused client, which leaves a full server just below its maxmemory.
     let margin = (maxmemory / 100).max(MIB / 4);
-    let is_nearly_full = used.saturating_add(margin) > maxmemory && !master.text("errorstat_OOM").is_empty();
+    let is_nearly_full = used.saturating_add(margin) > maxmemory && !master.info_text("errorstat_OOM").is_empty();
     if maxmemory == 0 || (used <= maxmemory && !is_nearly_full) {
         return None;
     }
@@ -186,12 +216,14 @@ fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
         master.name,
         size::format_redis_size(maxmemory)
     );
-    let cure = make_room(set, master, used.max(maxmemory));
-    Some(Diagnosis::outage(OutageCause::Full, message).degraded_if(used <= maxmemory).cured_by(cure))
+    let cure = plan_maxmemory_increase(set, master, used.max(maxmemory));
+    Some(
+        Diagnosis::outage(OutageCause::Full, message).soften_to_degraded_if(used <= maxmemory).with_recovery_step(cure),
+    )
 }
 
 /// Returns the step that raises maxmemory by a tenth, or as far as the smallest memory limit in the set allows.
-fn make_room(set: &ServerSet, master: &Member, used_bytes: u64) -> Cure {
+fn plan_maxmemory_increase(set: &ServerSet, master: &RedisInstance, used_bytes: u64) -> RecoveryStep {
     let wanted = used_bytes.saturating_add((used_bytes / 10).max(2 * MIB));
     let limit = set.servers.iter().filter_map(|server| server.limit).min();
     let fitting = limit.map_or(wanted, |limit| wanted.min(max_data_bytes_under_limit(limit)));
@@ -201,7 +233,7 @@ fn make_room(set: &ServerSet, master: &Member, used_bytes: u64) -> Cure {
         let amount = size::format_mb_rounded_up(fitting);
         let until = if master.lacks_config { "" } else { " until its next restart" };
         let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then remove data or resize it");
-        return reconfigure(master, &advice, MAXMEMORY, &amount);
+        return plan_config_set(master, &advice, MAXMEMORY, &amount);
     }
     // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
     let (limit, amount) = (
@@ -209,20 +241,20 @@ fn make_room(set: &ServerSet, master: &Member, used_bytes: u64) -> Cure {
         size::format_mb_rounded_up(wanted),
     );
     let advice = format!("deploy a memory limit of {limit} together with maxmemory {amount}, which restarts its Pods");
-    guard_restart(&[master], &advice, Vec::new())
+    plan_restart_with_commands_only_if_data_survives(&[master], &advice, Vec::new())
 }
 
-fn check_saves(master: &Member) -> Option<Diagnosis> {
+fn diagnose_failing_persistence(master: &RedisInstance) -> Option<Diagnosis> {
     const STOP_WRITES: &str = "stop-writes-on-bgsave-error";
     let (name, config) = (&master.name, &master.answers.config);
     let (mut files, mut switches) = (Vec::new(), Vec::new());
-    if master.number("aof_enabled") == 1 && master.text("aof_last_write_status") == "err" {
+    if master.info_number("aof_enabled") == 1 && master.info_text("aof_last_write_status") == "err" {
         files.push("append-only file");
         switches.push("appendonly");
     }
     let ignores_save_errors = config.text(STOP_WRITES) == Some("no") || config.text("save") == Some("");
-    if master.text("rdb_last_bgsave_status") == "err" && !ignores_save_errors {
-        if files.is_empty() && config.text(STOP_WRITES).is_none() && master.text("errorstat_MISCONF").is_empty() {
+    if master.info_text("rdb_last_bgsave_status") == "err" && !ignores_save_errors {
+        if files.is_empty() && config.text(STOP_WRITES).is_none() && master.info_text("errorstat_MISCONF").is_empty() {
             return Some(Diagnosis::unknown(format!(
                 "{name} can't save, and only CONFIG GET tells if that stops writes"
             )));
@@ -235,17 +267,17 @@ fn check_saves(master: &Member) -> Option<Diagnosis> {
     }
     let cure = if master.lacks_config {
         let advice = "repair or enlarge the volume, and don't restart the server, which drops all unsaved writes";
-        Cure::new(advice, vec![master.inspect()])
+        RecoveryStep::new(advice, vec![master.build_logs_or_info_command()])
     } else {
         let advice = format!("turn {} off, repair or enlarge the volume, and turn it on again", switches.join(" and "));
-        Cure::new(advice, switches.iter().map(|switch| master.configure(switch, "no")).collect())
-            .losing("until a save succeeds, a restart drops all new writes")
+        RecoveryStep::new(advice, switches.iter().map(|switch| master.build_config_set_command(switch, "no")).collect())
+            .with_data_loss_warning("until a save succeeds, a restart drops all new writes")
     };
     let message = format!("{name} can't write its {}, so writes get MISCONF", files.join(" or its "));
-    Some(Diagnosis::outage(OutageCause::SaveFailing, message).cured_by(cure).logged_by(master))
+    Some(Diagnosis::outage(OutageCause::SaveFailing, message).with_recovery_step(cure).with_reference_to_log_of(master))
 }
 
-fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
+fn diagnose_too_few_replicas_to_write(master: &RedisInstance) -> Option<Diagnosis> {
     const MIN_REPLICAS: &str = "min-replicas-to-write";
     // `INFO` has `min_slaves_good_slaves` only if `min-replicas-to-write` is at least 1.
     let (name, good) = (&master.name, master.answers.info.number("min_slaves_good_slaves")?);
@@ -254,26 +286,28 @@ fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
         None if good > 0 => return Some(Diagnosis::unknown(format!("a verdict requires CONFIG GET on {name}"))),
         _ => {}
     }
-    if master.answers.has_just_started() || master.feeds_new_replica() {
+    if master.answers.has_just_started() || master.has_replica_in_full_sync() {
         return Some(Diagnosis::unknown(format!("{name} waits for the first sync of its replicas")));
     }
     let advice = format!("lower {MIN_REPLICAS} to {good} until the replicas are back");
-    let cure = reconfigure(master, &advice, MIN_REPLICAS, &good.to_string())
-        .losing("new writes have fewer copies, and may be lost with the master");
+    let cure = plan_config_set(master, &advice, MIN_REPLICAS, &good.to_string())
+        .with_data_loss_warning("new writes have fewer copies, and may be lost with the master");
     let message = format!("{name} has fewer working replicas ({good}) than {MIN_REPLICAS}, so writes get NOREPLICAS");
-    Some(Diagnosis::outage(OutageCause::TooFewReplicas, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::TooFewReplicas, message).with_recovery_step(cure))
 }
 
 /// Diagnoses a long `CLIENT PAUSE` on a master. Only Valkey reports a pause in `INFO`.
-fn check_pause(master: &Member) -> Option<Diagnosis> {
-    let is_long = master.number("paused_timeout_milliseconds") > LONG_PAUSE_MILLISECONDS;
-    if master.text("paused_reason") != "client_pause" || !is_long {
+fn diagnose_long_client_pause(master: &RedisInstance) -> Option<Diagnosis> {
+    let is_long = master.info_number("paused_timeout_milliseconds") > LONG_PAUSE_MILLISECONDS;
+    if master.info_text("paused_reason") != "client_pause" || !is_long {
         return None;
     }
-    let cure =
-        Cure::new("end the pause, unless somebody is moving the data", vec![master.send(&["CLIENT", "UNPAUSE"])]);
+    let cure = RecoveryStep::new(
+        "end the pause, unless somebody is moving the data",
+        vec![master.build_redis_command(&["CLIENT", "UNPAUSE"])],
+    );
     Some(
         Diagnosis::outage(OutageCause::Paused, format!("CLIENT PAUSE holds all writes to {}", master.name))
-            .cured_by(cure),
+            .with_recovery_step(cure),
     )
 }

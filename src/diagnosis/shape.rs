@@ -2,14 +2,14 @@
 
 use serde_json::{Map, Value};
 
-use super::named_hosts::list_named_hosts;
+use super::named_hosts::list_hosts_in_scripts_and_settings;
 use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_service_key, text_at};
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
 
 /// The intended setup of a workload, as its manifests declare it.
 #[derive(Debug, Clone)]
-pub(crate) struct Shape {
+pub(crate) struct DeclaredSetup {
     pub(crate) object: ObjectRef,
     /// The operator's custom resource that the workload comes from; without an operator, the workload itself.
     pub(crate) resource: ObjectRef,
@@ -18,7 +18,7 @@ pub(crate) struct Shape {
     pub(super) topology: Topology,
     pub(super) watched_by: Option<ObjectRef>,
     /// The hosts of the masters that the workload's configuration names.
-    pub(super) upstreams: Vec<String>,
+    pub(super) master_hosts: Vec<String>,
     /// The host names in the scripts and settings of a Sentinel-only workload. One of them may be the master's.
     pub(super) named_hosts: Vec<String>,
     /// The governing Service, under which the workload's Pods have DNS names.
@@ -28,7 +28,7 @@ pub(crate) struct Shape {
     /// The number of Sentinels, in any workload, that are known to monitor this workload's master.
     pub(super) sentinel_count: u64,
     /// A `NetworkPolicy` that blocks all clients from one of the workload's servers or Sentinels.
-    pub(super) closed_by: Option<ObjectRef>,
+    pub(super) blocking_network_policy: Option<ObjectRef>,
     /// True if every server saves its data on a volume that outlives its Pod.
     pub(super) keeps_data: bool,
     pub(super) pod_labels: Map<String, Value>,
@@ -49,19 +49,19 @@ pub(super) struct FrontService {
     /// True if an application without Sentinel support connects to this Service.
     pub(super) has_plain_client: bool,
     pub(super) has_sentinel_client: bool,
-    pub(super) writers: Vec<Writer>,
+    pub(super) writers: Vec<WritingClient>,
 }
 
 /// An application without Sentinel support that may write to Redis, with one address that it uses under a Service.
 #[derive(Debug, Clone)]
-pub(super) struct Writer {
+pub(super) struct WritingClient {
     pub(super) application: ObjectRef,
     /// The name of the Pod, if the application's address is that of a single Pod.
     pub(super) pod: Option<String>,
     /// The Pod ports that the application connects to; empty if its settings name no port.
     pub(super) ports: Vec<u16>,
     /// True if the application's settings contain a Sentinel master name, so that it may use Sentinel after all.
-    pub(super) names_master: bool,
+    pub(super) has_sentinel_master_name: bool,
 }
 
 /// A proxy that forwards client connections to the workload.
@@ -69,12 +69,12 @@ pub(super) struct Writer {
 pub(crate) struct FrontProxy {
     pub(crate) object: ObjectRef,
     pub(crate) pod_labels: Map<String, Value>,
-    pub(super) closed_by: Option<ObjectRef>,
+    pub(super) blocking_network_policy: Option<ObjectRef>,
 }
 
-impl Shape {
+impl DeclaredSetup {
     /// Reads the setup from the workload alone, without its Services, proxies or NetworkPolicies.
-    pub(crate) fn alone(workload: &Workload) -> Self {
+    pub(crate) fn from_workload_only(workload: &Workload) -> Self {
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
         let mut hosts = Vec::new();
         for config in configs {
@@ -90,53 +90,53 @@ impl Shape {
             watched_by: workload.watched_by.clone(),
             is_follower: !hosts.is_empty() && hosts.iter().copied().all(names_other),
             sentinel_count: workload.sentinels.as_ref().and_then(Sentinels::known).unwrap_or(0),
-            closed_by: None,
-            upstreams: hosts.into_iter().flatten().map(str::to_owned).collect(),
+            blocking_network_policy: None,
+            master_hosts: hosts.into_iter().flatten().map(str::to_owned).collect(),
             named_hosts: Vec::new(),
             governing_service: workload.governing.as_ref().map(|governing| governing.name.clone()),
-            keeps_data: workload.servers().next().is_some() && workload.servers().all(keeps_data),
+            keeps_data: workload.servers().next().is_some() && workload.servers().all(persists_data_on_claim),
             pod_labels: Map::new(),
             services: Vec::new(),
         }
     }
 
-    pub(crate) fn read(scene: &Scene, inventory: &dyn Inventory) -> Self {
-        let mut shape = Self::alone(scene.workload());
+    pub(crate) fn from_scene(scene: &Scene, inventory: &dyn Inventory) -> Self {
+        let mut shape = Self::from_workload_only(scene.workload());
         shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
-        shape.proxies = FrontProxy::list(scene, inventory);
+        shape.proxies = FrontProxy::list_for_workload(scene, inventory);
         if scene.workload().servers().next().is_none() {
-            shape.named_hosts = list_named_hosts(scene.workload(), scene.object(), inventory);
+            shape.named_hosts = list_hosts_in_scripts_and_settings(scene.workload(), scene.object(), inventory);
         }
         let mut containers = scene.workload().redis_containers();
-        shape.closed_by = containers
+        shape.blocking_network_policy = containers
             .find_map(|container| scene.find_policy_blocking_all_ingress(scene.pod_labels(), Some(container)))
             .map(ObjectRef::of);
         for service in scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default() {
             let Some(selector) = service["spec"]["selector"].as_object() else { continue };
-            if selector.iter().any(|(key, value)| shape.may_have_label(key, value)) {
-                shape.services.push(FrontService::read(scene, service, selector));
+            if selector.iter().any(|(key, value)| shape.may_pods_have_label(key, value)) {
+                shape.services.push(FrontService::from_service(scene, service, selector));
             }
         }
         shape
     }
 
-    fn may_have_label(&self, key: &str, value: &Value) -> bool {
+    fn may_pods_have_label(&self, key: &str, value: &Value) -> bool {
         self.pod_labels.get(key) == Some(value)
             || value.as_str().is_some_and(|text| text.starts_with(&self.object.name))
     }
 
-    pub(crate) fn has_operator(&self) -> bool {
+    pub(crate) fn is_operator_managed(&self) -> bool {
         self.resource != self.object
     }
 
     /// Returns true if one of this workload's own servers has to be the master.
-    pub(super) fn holds_master(&self) -> bool {
-        if self.has_operator() && self.replicas > Some(1) {
+    pub(super) fn must_contain_master(&self) -> bool {
+        if self.is_operator_managed() && self.replicas > Some(1) {
             return true;
         }
         // Some Helm releases have one workload for each server, and any of those workloads may have the master.
         let takes_turns =
-            self.replicas <= Some(1) && (self.topology == Topology::Sentinel || !self.upstreams.is_empty());
+            self.replicas <= Some(1) && (self.topology == Topology::Sentinel || !self.master_hosts.is_empty());
         self.topology != Topology::Unknown && !self.is_follower && !takes_turns
     }
 
@@ -145,13 +145,13 @@ impl Shape {
     pub(crate) fn may_have_replicas<'a>(&self, mut workloads: impl Iterator<Item = &'a Workload>) -> bool {
         let follows = |other: &Workload| {
             other.object.namespace == self.object.namespace
-                && Self::alone(other).upstreams.iter().any(|host| self.answers_to(host))
+                && Self::from_workload_only(other).master_hosts.iter().any(|host| self.has_dns_name(host))
         };
         !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || workloads.any(follows))
     }
 
     /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.
-    pub(super) fn answers_to(&self, host: &str) -> bool {
+    pub(super) fn has_dns_name(&self, host: &str) -> bool {
         let labels: Vec<&str> = host.split('.').take_while(|label| *label != "svc").collect();
         let (first, namespace) = (labels.first().copied().unwrap_or_default(), self.object.namespace.as_str());
         let ordinal = first.strip_prefix(&self.object.name).and_then(|rest| rest.strip_prefix('-'));
@@ -159,12 +159,15 @@ impl Shape {
             return labels.get(2).is_none_or(|named| *named == namespace);
         }
         labels.get(1).is_none_or(|named| *named == namespace)
-            && self.services.iter().any(|service| service.object.name == first && service.selects(&self.pod_labels))
+            && self
+                .services
+                .iter()
+                .any(|service| service.object.name == first && service.selects_pod_labels(&self.pod_labels))
     }
 }
 
 impl FrontService {
-    fn read(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
+    fn from_service(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
         let clients = scene.list_connections_to_service(text_at(service, "/metadata/name"));
         Self {
             object: ObjectRef::of(service),
@@ -179,17 +182,17 @@ impl FrontService {
                 .iter()
                 .any(|connection| !connection.mentions.is_empty() && !connection.from.client.knows_sentinel),
             has_sentinel_client: clients.iter().any(|connection| connection.from.client.knows_sentinel),
-            writers: Writer::list(scene, service),
+            writers: WritingClient::list_for_service(scene, service),
         }
     }
 
-    pub(super) fn selects(&self, labels: &Map<String, Value>) -> bool {
+    pub(super) fn selects_pod_labels(&self, labels: &Map<String, Value>) -> bool {
         self.selector.iter().all(|(key, value)| labels.get(key) == Some(value))
     }
 }
 
-impl Writer {
-    fn list(scene: &Scene, service: &Value) -> Vec<Self> {
+impl WritingClient {
+    fn list_for_service(scene: &Scene, service: &Value) -> Vec<Self> {
         let mut writers = Vec::new();
         for connection in scene.list_connections_to_service(text_at(service, "/metadata/name")) {
             let NamedClient { name, client } = &connection.from;
@@ -200,7 +203,7 @@ impl Writer {
                 let named = mention.host.port.as_ref().map_or(client.ports.as_slice(), std::slice::from_ref);
                 let mut entries: Vec<&Value> = array_at(service, "/spec/ports").iter().collect();
                 entries.retain(|entry| named.iter().any(|port| entry["port"] == *port));
-                if !entries.is_empty() && entries.iter().all(|entry| is_side_port(entry)) {
+                if !entries.is_empty() && entries.iter().all(|entry| is_sentinel_or_metrics_port(entry)) {
                     continue;
                 }
                 // A headless Service does not map ports, so the port in the application's address is the Pod's port.
@@ -210,7 +213,7 @@ impl Writer {
                     entries.iter().filter_map(|entry| scene.resolve_target_port(entry)).collect()
                 };
                 let (application, pod) = (name.clone(), mention.host.pod.clone());
-                writers.push(Self { application, pod, ports, names_master: client.names_master });
+                writers.push(Self { application, pod, ports, has_sentinel_master_name: client.names_master });
             }
         }
         writers
@@ -218,13 +221,13 @@ impl Writer {
 }
 
 /// Returns true if a Service port's name shows that it is for Sentinel or metrics, and not for a Redis server.
-fn is_side_port(service_port: &Value) -> bool {
+fn is_sentinel_or_metrics_port(service_port: &Value) -> bool {
     ["sentinel", "metrics", "exporter"].iter().any(|name| text_at(service_port, "/name").contains(name))
 }
 
 impl FrontProxy {
     /// Lists the proxies that have a Service of their own, and forward to one of the workload's Services.
-    pub(crate) fn list(scene: &Scene, inventory: &dyn Inventory) -> Vec<Self> {
+    pub(crate) fn list_for_workload(scene: &Scene, inventory: &dyn Inventory) -> Vec<Self> {
         let namespace = &scene.workload().object.namespace;
         let mut proxies: Vec<Self> = Vec::new();
         for service in scene.service_names_including_single_pod() {
@@ -237,7 +240,11 @@ impl FrontProxy {
                 if leads_here && !proxies.iter().any(|known| known.object == name) {
                     let policy = scene.find_policy_blocking_all_ingress(Some(&proxy.pod_labels), None);
                     let closed_by = policy.filter(|_| name.namespace == *namespace).map(ObjectRef::of);
-                    proxies.push(Self { object: name, pod_labels: proxy.pod_labels, closed_by });
+                    proxies.push(Self {
+                        object: name,
+                        pod_labels: proxy.pod_labels,
+                        blocking_network_policy: closed_by,
+                    });
                 }
             }
         }
@@ -246,17 +253,17 @@ impl FrontProxy {
 }
 
 /// Returns true if a server is known to save its data on a volume that outlives its Pod.
-pub(super) fn keeps_data(server: &Container) -> bool {
-    matches!(find_data_volume(server), Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..)))
+pub(super) fn persists_data_on_claim(server: &Container) -> bool {
+    matches!(find_persistence_volume(server), Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..)))
 }
 
 /// Returns true if a server saves its data on a volume that survives a container restart, but is deleted with the Pod.
-pub(crate) fn has_data_in_pod(server: &Container) -> bool {
+pub(crate) fn persists_data_on_ephemeral_volume(server: &Container) -> bool {
     use VolumeSource::{EmptyDir, EphemeralClaim, Memory};
-    matches!(find_data_volume(server), Some(EmptyDir | Memory | EphemeralClaim(_)))
+    matches!(find_persistence_volume(server), Some(EmptyDir | Memory | EphemeralClaim(_)))
 }
 
-fn find_data_volume(server: &Container) -> Option<&VolumeSource> {
+fn find_persistence_volume(server: &Container) -> Option<&VolumeSource> {
     server.config.as_ref()?.persistence.value().filter(|persistence| **persistence != Persistence::None)?;
     Some(&server.storage.as_ref()?.volume.value()?.source)
 }

@@ -9,14 +9,17 @@ use proptest::{collection, option, sample};
 use serde_json::json;
 
 use super::shape::FrontService;
-use super::{Action, Member, MemberPod, Response, ServingState, Shape, Target, Verdict, judge_sets};
+use super::{
+    DeclaredSetup, InstancePod, QueryOutcome, RecoveryCommand, RedisInstance, ServerEndpoint, ServerSetVerdict,
+    ServingState, diagnose_all_server_sets,
+};
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
 use crate::workload::{Fields, Topology, Workload};
 
-fn shape(name: &str, topology: Topology, replicas: u64) -> Arc<Shape> {
+fn shape(name: &str, topology: Topology, replicas: u64) -> Arc<DeclaredSetup> {
     let object = ObjectRef::new("apps/v1", "StatefulSet", "shop", name);
-    let mut shape = Shape::alone(&Workload { object, topology, ..Workload::of_address("") });
+    let mut shape = DeclaredSetup::from_workload_only(&Workload { object, topology, ..Workload::of_address("") });
     shape.replicas = Some(replicas);
     Arc::new(shape)
 }
@@ -28,31 +31,32 @@ fn fields(text: &str) -> Fields {
         .collect()
 }
 
-fn server(shape: &Arc<Shape>, host: &str, info: &str) -> Member {
-    let mut member = Member::new(host.to_owned(), shape, Response::Answered);
-    member.target = Target { host: host.to_owned(), port: 6379, ..Target::default() };
+fn server(shape: &Arc<DeclaredSetup>, host: &str, info: &str) -> RedisInstance {
+    let mut member = RedisInstance::new(host.to_owned(), shape, QueryOutcome::Answered);
+    member.target = ServerEndpoint { host: host.to_owned(), port: 6379, ..ServerEndpoint::default() };
     member.answers.info = fields(&format!("role:master uptime_in_seconds:900 run_id:{host} {info}"));
     member
 }
 
-fn replica(shape: &Arc<Shape>, host: &str, master: &str, link: &str) -> Member {
+fn replica(shape: &Arc<DeclaredSetup>, host: &str, master: &str, link: &str) -> RedisInstance {
     let info =
         format!("role:slave master_host:{master} master_port:6379 master_link_status:{link} master_sync_in_progress:0");
     server(shape, host, &info)
 }
 
-fn sentinel(masters: &[&str]) -> Member {
-    let mut member = Member::new("watch-0".to_owned(), &shape("watch", Topology::Sentinel, 1), Response::Answered);
+fn sentinel(masters: &[&str]) -> RedisInstance {
+    let mut member =
+        RedisInstance::new("watch-0".to_owned(), &shape("watch", Topology::Sentinel, 1), QueryOutcome::Answered);
     member.is_sentinel = true;
     member.answers.masters = masters.iter().map(|master| fields(master)).collect();
     member
 }
 
-fn judge(members: &[Member]) -> Vec<Verdict> {
-    judge_sets(members).into_values().collect()
+fn judge(members: &[RedisInstance]) -> Vec<ServerSetVerdict> {
+    diagnose_all_server_sets(members).into_values().collect()
 }
 
-fn states(members: &[Member]) -> Vec<ServingState> {
+fn states(members: &[RedisInstance]) -> Vec<ServingState> {
     judge(members).iter().map(|verdict| verdict.diagnosis.state).collect()
 }
 
@@ -69,7 +73,7 @@ fn reports_a_foreign_master_even_if_it_is_audited_too() {
 #[test]
 fn groups_a_replica_workload_with_its_masters_workload() {
     let (master, mut replicas) = (shape("master", Topology::Standalone, 1), shape("copy", Topology::Replication, 1));
-    Arc::make_mut(&mut replicas).upstreams = vec!["master-0.headless.shop.svc".to_owned()];
+    Arc::make_mut(&mut replicas).master_hosts = vec!["master-0.headless.shop.svc".to_owned()];
     let members = [replica(&replicas, "b", "a", "up"), server(&master, "a", "")];
     assert_eq!((states(&members), &judge(&members)[0].workload), (vec![ServingState::Serving], &master.object));
     assert_eq!(states(&members[..1]), [ServingState::Unknown]);
@@ -90,21 +94,22 @@ fn independent_servers_and_shared_sentinels_make_no_second_master() {
 #[test]
 fn no_replica_is_promoted_while_the_master_may_return() {
     let cart = shape("cart", Topology::Replication, 2);
-    for (response, state) in
-        [(Response::Down, ServingState::NotServing), (Response::Unasked(String::new()), ServingState::Unknown)]
-    {
-        let verdicts = judge(&[Member::new("a".to_owned(), &cart, response), replica(&cart, "b", "a", "down")]);
+    for (response, state) in [
+        (QueryOutcome::Down, ServingState::NotServing),
+        (QueryOutcome::NotQueried(String::new()), ServingState::Unknown),
+    ] {
+        let verdicts = judge(&[RedisInstance::new("a".to_owned(), &cart, response), replica(&cart, "b", "a", "down")]);
         assert!(verdicts[0].diagnosis.state == state && verdicts[0].diagnosis.cure.is_none(), "{verdicts:?}");
     }
 }
 
 /// Lists the commands of the first verdict's recovery step, each prefixed with the host that receives it.
-fn list_commands(members: &[Member]) -> Vec<String> {
+fn list_commands(members: &[RedisInstance]) -> Vec<String> {
     let mut commands = Vec::new();
     for action in judge(members).remove(0).diagnosis.cure.into_iter().flat_map(|cure| cure.actions) {
         match action {
-            Action::Send { to, words } => commands.push(format!("{} {}", to.host, words.join(" "))),
-            Action::KeepCopy { of } => commands.push(format!("{} copy", of.host)),
+            RecoveryCommand::Send { to, words } => commands.push(format!("{} {}", to.host, words.join(" "))),
+            RecoveryCommand::KeepCopy { of } => commands.push(format!("{} copy", of.host)),
             other => commands.push(format!("{other:?}")),
         }
     }
@@ -149,9 +154,9 @@ fn a_step_names_the_announced_address_and_leaves_roles_to_an_operator() {
 }
 
 /// Returns the Pods `cart-0` and `cart-1` behind a Service that selects `role: master`. Only `cart-0` has that label.
-fn behind_role_label(mut old: Member, mut new: Member) -> Vec<Member> {
+fn behind_role_label(mut old: RedisInstance, mut new: RedisInstance) -> Vec<RedisInstance> {
     let labels = |role: &str| json!({"role": role}).as_object().unwrap().clone();
-    let mut shape = Shape::clone(&old.shape);
+    let mut shape = DeclaredSetup::clone(&old.shape);
     shape.services.push(FrontService {
         object: ObjectRef::new("v1", "Service", "shop", "cart-master"),
         selector: labels("master"),
@@ -164,7 +169,7 @@ fn behind_role_label(mut old: Member, mut new: Member) -> Vec<Member> {
     });
     for (member, name, role) in [(&mut old, "cart-0", "master"), (&mut new, "cart-1", "slave")] {
         let object = ObjectRef::new("v1", "Pod", "shop", name);
-        member.pod = Some(MemberPod { object, ip: name.to_owned(), labels: labels(role), is_ready: true });
+        member.pod = Some(InstancePod { object, ip: name.to_owned(), labels: labels(role), is_ready: true });
         (member.shape, member.target.port) = (Arc::new(shape.clone()), 6379);
     }
     vec![old, new]
@@ -173,7 +178,10 @@ fn behind_role_label(mut old: Member, mut new: Member) -> Vec<Member> {
 #[test]
 fn a_service_that_leads_to_a_silent_server_is_an_outage_once_the_master_is_known() {
     let cart = shape("cart", Topology::Replication, 2);
-    let hung = Member { is_silent: true, ..Member::new("a".to_owned(), &cart, Response::Unasked(String::new())) };
+    let hung = RedisInstance {
+        is_silent: true,
+        ..RedisInstance::new("a".to_owned(), &cart, QueryOutcome::NotQueried(String::new()))
+    };
     let mut members = behind_role_label(hung, server(&cart, "b", ""));
     assert_eq!(states(&members), [ServingState::Unknown]);
     members.push(sentinel(&["name:main runid:b"]));
@@ -186,7 +194,7 @@ fn a_set_without_running_sentinels_does_not_serve_their_clients() {
     let cart = shape("cart", Topology::Sentinel, 2);
     let mut members = behind_role_label(server(&cart, "a", ""), replica(&cart, "b", "cart-0", "up"));
     assert_eq!(states(&members), [ServingState::Serving]);
-    members.push(Member { is_sentinel: true, ..Member::new("s".to_owned(), &cart, Response::Down) });
+    members.push(RedisInstance { is_sentinel: true, ..RedisInstance::new("s".to_owned(), &cart, QueryOutcome::Down) });
     assert_eq!(states(&members), [ServingState::NotServing]);
 }
 
@@ -242,14 +250,14 @@ fn assert_step_loses_no_data(servers: &[(Data, &str)], sentinels_master: Option<
                 "{info} role:slave master_host:other master_port:6379 master_link_status:{link} master_sync_in_progress:0 {id}"
             );
         }
-        members.push(Member { announced: fields("replica-announce-port:0"), ..server(&cart, &host, &info) });
+        members.push(RedisInstance { announced: fields("replica-announce-port:0"), ..server(&cart, &host, &info) });
     }
     if let Some(sentinels_master) = sentinels_master {
         let watch =
             sentinel(
                 &[format!("name:main ip:{sentinels_master} port:6379 runid:{sentinels_master} quorum:1").as_str()],
             );
-        members.push(Member { shape: Arc::clone(&cart), ..watch });
+        members.push(RedisInstance { shape: Arc::clone(&cart), ..watch });
     }
     let commands = list_commands(&members);
     let mut replaced = 0;
@@ -288,7 +296,7 @@ fn no_step_replaces_data_of_another_history() {
 #[test]
 fn a_silent_server_may_be_down_unless_a_master_answers() {
     let cart = shape("cart", Topology::Replication, 2);
-    let mut silent = Member::new("a".to_owned(), &cart, Response::Unasked(String::new()));
+    let mut silent = RedisInstance::new("a".to_owned(), &cart, QueryOutcome::NotQueried(String::new()));
     silent.is_silent = true;
     for (other, may_be_down) in [(replica(&cart, "b", "a", "down"), true), (server(&cart, "b", ""), false)] {
         let diagnosis = judge(&[silent.clone(), other]).remove(0).diagnosis;
@@ -325,7 +333,7 @@ fn a_cluster_is_created_only_of_enough_nodes_that_are_all_new() {
     assert_eq!(list_commands(&nodes), [format!("{create} d:6379 e:6379 f:6379 --cluster-replicas 1 --cluster-yes")]);
     assert_eq!(list_commands(&nodes[..3]), [format!("{create} --cluster-replicas 0 --cluster-yes")]);
     assert!(list_commands(&nodes[..2]).is_empty());
-    nodes[5].response = Response::Down;
+    nodes[5].response = QueryOutcome::Down;
     nodes[0].answers.info.insert("db0", "keys=1".to_owned());
     for some in [&nodes[1..], &nodes[..5]] {
         assert!(list_commands(some)[0].ends_with("CLUSTER NODES"));

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::cure::{Console, Cure};
-use super::member::Member;
+use super::cure::{ContainerCli, RecoveryStep};
+use super::member::RedisInstance;
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
 
@@ -29,10 +29,10 @@ pub(crate) struct Diagnosis {
     pub(crate) message: String,
     /// The recovery step; `None` if nothing is wrong, or if the step has to be derived from a Pod's status.
     #[serde(skip)]
-    pub(crate) cure: Option<Cure>,
+    pub(crate) cure: Option<RecoveryStep>,
     /// The container whose log may explain the fault.
     #[serde(skip)]
-    pub(crate) witness: Option<Console>,
+    pub(crate) witness: Option<ContainerCli>,
     /// True if the state is unknown because the master may be dead.
     #[serde(skip)]
     pub(crate) may_be_down: bool,
@@ -40,7 +40,7 @@ pub(crate) struct Diagnosis {
 
 /// The diagnosis of one set of servers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Verdict {
+pub(crate) struct ServerSetVerdict {
     /// The workload that should contain the master. With an operator, this is a component and not the custom resource.
     pub(crate) workload: ObjectRef,
     /// The other workloads with servers or Sentinels of the set.
@@ -51,7 +51,7 @@ pub(crate) struct Verdict {
 
 impl ServingState {
     /// Returns the state's name in JSON output and in metrics.
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn json_name(self) -> &'static str {
         match self {
             Self::NotServing => "not-serving",
             Self::Degraded => "degraded",
@@ -60,8 +60,8 @@ impl ServingState {
         }
     }
 
-    pub(crate) fn words(self) -> &'static str {
-        if self == Self::NotServing { "not serving" } else { self.name() }
+    pub(crate) fn display_name(self) -> &'static str {
+        if self == Self::NotServing { "not serving" } else { self.json_name() }
     }
 }
 
@@ -71,7 +71,7 @@ impl Diagnosis {
     }
 
     pub(super) fn degraded(fault: OutageCause, message: impl Into<String>) -> Self {
-        Self::outage(fault, message).degraded_if(true)
+        Self::outage(fault, message).soften_to_degraded_if(true)
     }
 
     pub(crate) fn unknown(message: impl Into<String>) -> Self {
@@ -89,21 +89,21 @@ impl Diagnosis {
         Self { state: ServingState::Serving, ..Self::unknown(message) }
     }
 
-    pub(crate) fn degraded_if(self, may_serve: bool) -> Self {
+    pub(crate) fn soften_to_degraded_if(self, may_serve: bool) -> Self {
         if may_serve { Self { state: ServingState::Degraded, ..self } } else { self }
     }
 
-    pub(crate) fn cured_by(self, cure: Cure) -> Self {
+    pub(crate) fn with_recovery_step(self, cure: RecoveryStep) -> Self {
         Self { cure: Some(cure), ..self }
     }
 
-    pub(super) fn logged_by(self, member: &Member) -> Self {
+    pub(super) fn with_reference_to_log_of(self, member: &RedisInstance) -> Self {
         Self { witness: member.target.console.clone(), ..self }
     }
 
     /// Returns true if an administrator should act. A set that is degraded only by a stopped Pod does not count: that
     /// happens in every rollout, and Pod failures are reported separately.
-    pub(crate) fn is_incident(&self) -> bool {
+    pub(crate) fn should_report_as_incident(&self) -> bool {
         match self.state {
             ServingState::NotServing => true,
             ServingState::Degraded => self.fault != Some(OutageCause::ServerDown),
@@ -112,9 +112,9 @@ impl Diagnosis {
     }
 }
 
-impl Verdict {
+impl ServerSetVerdict {
     /// Replaces the verdict's diagnosis if the given diagnosis is worse.
-    pub(crate) fn worsen(&mut self, diagnosis: &Diagnosis) {
+    pub(crate) fn replace_diagnosis_if_worse(&mut self, diagnosis: &Diagnosis) {
         if diagnosis.state < self.diagnosis.state {
             self.diagnosis = diagnosis.clone();
         }
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn a_state_has_the_same_name_in_metrics_and_in_json() {
         for state in [ServingState::NotServing, ServingState::Degraded, ServingState::Unknown, ServingState::Serving] {
-            assert_eq!(serde_json::json!(state), state.name());
+            assert_eq!(serde_json::json!(state), state.json_name());
         }
     }
 }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, Lookup, ObjectRef};
-use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of};
+use crate::operators::{
+    CONTAINER, Component, ResourceField, ResourceOperator, expand_into_components, find_operator_of_resource,
+};
 use crate::policy::{Policies, Policy, Target};
 use crate::workload::{Container, Delivery, Surroundings, Workload};
 
@@ -27,7 +29,7 @@ pub(crate) struct ComponentModel {
 
 /// A child workload that an operator would create from its custom resource.
 pub(crate) struct OperatorComponent {
-    pub(crate) operator: &'static dyn Operator,
+    pub(crate) operator: &'static dyn ResourceOperator,
     pub(crate) component: Component,
     /// The look-ups that the resource's expansion depends on.
     references: Vec<Lookup>,
@@ -35,9 +37,9 @@ pub(crate) struct OperatorComponent {
 
 /// Returns the components of an operator's custom resource; empty for any other object.
 pub(crate) fn expand_components(resource: &Value, surroundings: Surroundings) -> Vec<ComponentModel> {
-    let Some(expansion) = expand(resource, surroundings.inventory) else { return Vec::new() };
+    let Some(expansion) = expand_into_components(resource, surroundings.inventory) else { return Vec::new() };
     let references = expansion.references.clone();
-    let models = expansion.read(surroundings).into_iter();
+    let models = expansion.into_components_with_models(surroundings).into_iter();
     models.map(|(component, model)| ComponentModel::from_component(component, model, references.clone())).collect()
 }
 
@@ -49,7 +51,7 @@ pub(crate) fn find_component<'p>(components: &'p [ComponentModel], component_nam
 pub(crate) fn find_components_reading_field<'p>(
     resource: &Value,
     components: &'p [ComponentModel],
-    field: &Field,
+    field: &ResourceField,
 ) -> Vec<(usize, &'p ComponentModel)> {
     components.iter().enumerate().filter(|(_, component)| component.reads_field(resource, field)).collect()
 }
@@ -67,7 +69,7 @@ impl ComponentModel {
         for master in model.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters) {
             master.sentinels_in_other_workloads = Some(0);
         }
-        let operator = operator_of(&component.resource);
+        let operator = find_operator_of_resource(&component.resource);
         let expanded = operator.map(|operator| Arc::new(OperatorComponent { operator, component, references }));
         Self { model: Arc::new(model), expanded }
     }
@@ -123,14 +125,16 @@ impl ComponentModel {
         self.operator_generated_redis_server()?.memory.limit_bytes()
     }
 
-    pub(crate) fn reads_field(&self, resource: &Value, field: &Field) -> bool {
-        self.expanded.as_ref().is_some_and(|expanded| expanded.operator.reads(resource, self.name(), field))
+    pub(crate) fn reads_field(&self, resource: &Value, field: &ResourceField) -> bool {
+        self.expanded
+            .as_ref()
+            .is_some_and(|expanded| expanded.operator.is_field_used_by_component(resource, self.name(), field))
     }
 
     /// Lists the fields of the custom resource that set the directive `directive` for this component's servers.
-    pub(crate) fn directive_fields(&self, resource: &Value, directive: &str) -> Vec<Field> {
+    pub(crate) fn directive_fields(&self, resource: &Value, directive: &str) -> Vec<ResourceField> {
         let Some(expanded) = &self.expanded else { return Vec::new() };
-        expanded.operator.directive_fields(resource, self.name(), directive)
+        expanded.operator.list_fields_for_directive(resource, self.name(), directive)
     }
 
     /// Lists the look-ups that expanding the custom resource needs, and the model's look-ups that pass `is_wanted`.
@@ -139,7 +143,7 @@ impl ComponentModel {
         let mut lookups: Vec<Lookup> =
             self.model.references.iter().filter(|lookup| is_wanted(lookup)).cloned().collect();
         if let Some(expanded) = &self.expanded {
-            let generated = expanded.component.inventory(inventory);
+            let generated = expanded.component.inventory_with_generated_objects(inventory);
             lookups.retain(|lookup| generated.look(lookup).found().is_none());
             lookups.extend(expanded.references.iter().cloned());
         }

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
-use crate::operators::operator_of;
+use crate::operators::find_operator_of_resource;
 use crate::rules::{Applicability, Finding};
 use crate::workload::Workload;
 
@@ -158,9 +158,9 @@ impl ObjectPatch {
 /// Returns true if `json_pointer` points into the Pod template, or to a custom resource's field that the operator copies into
 /// the template.
 fn affects_pod_template(workload: &Workload, json_pointer: &str) -> bool {
-    let Some(operator) = operator_of(&workload.object) else {
+    let Some(operator) = find_operator_of_resource(&workload.object) else {
         return json_pointer.starts_with(workload.template.as_str());
     };
     json_pointer.starts_with("/spec/")
-        && !json_pointer.split('/').any(|key| operator.keys_without_rollout().contains(&key))
+        && !json_pointer.split('/').any(|key| operator.spec_keys_that_cause_no_rollout().contains(&key))
 }

@@ -53,7 +53,7 @@ fn apply_fix_like_webhook(round: &FixRound, selected: &PendingFileFix) -> Option
         return write_directive(round, selected, directive);
     }
     let document = match selected.chosen.edits.first()? {
-        Edit::Set { object: Some(other), .. } => round.set.find_id(selected.workload, other)?,
+        Edit::Set { object: Some(other), .. } => round.set.find_document_id_for_workload(selected.workload, other)?,
         _ => selected.owner,
     };
     Some(ObjectAfterFix {
@@ -75,8 +75,9 @@ fn apply_suggestion_to_drafts(round: &mut FixRound, selected: &PendingFileFix) -
         let ObjectAfterFix { document, object, .. } = match edit {
             Edit::Set { at, .. } if *at == Pointer::root() => continue,
             Edit::Set { object: other, .. } => {
-                let document =
-                    other.as_ref().map_or(Some(selected.owner), |name| round.set.find_id(selected.workload, name))?;
+                let document = other.as_ref().map_or(Some(selected.owner), |name| {
+                    round.set.find_document_id_for_workload(selected.workload, name)
+                })?;
                 let mut object = Value::clone(round.current_object(document)?);
                 apply_edit(&mut object, &selected.workload.workload, edit)?;
                 ObjectAfterFix { document, object: Arc::new(object), description: None }

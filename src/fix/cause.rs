@@ -52,8 +52,8 @@ impl FileRefusal {
                 "change its source, or pipe it through `plimsoll fix -`"
             }
             Self::MergeKey => "put it first in its mapping, or write its values out",
-            Self::Edit(EditError::Shared { .. }) => "write it out there, or make the change by hand",
-            Self::Edit(EditError::Layout) => "make the changes that `plimsoll check` names by hand",
+            Self::Edit(EditError::SharedByAnchor { .. }) => "write it out there, or make the change by hand",
+            Self::Edit(EditError::UnsupportedLayout) => "make the changes that `plimsoll check` names by hand",
             _ => return refusal,
         };
         refusal.with_help(help)

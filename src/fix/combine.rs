@@ -7,7 +7,7 @@ use super::cause::FileRefusal;
 use super::file::EditedFile;
 use super::finding_id::FindingId;
 use super::run::FixRunOutcome;
-use crate::yaml::{self, split_parts};
+use crate::yaml::{self, split_documents};
 
 impl FixRunOutcome {
     /// Adds the outcome of [`fix_releases`](super::fix_releases).
@@ -41,7 +41,7 @@ impl FixRunOutcome {
 /// Copies the YAML documents that `other` changes into `file`; `None` if both change the same document.
 fn merge_edited_documents(file: &mut EditedFile, other: &EditedFile) -> Option<()> {
     let [old_parts, own_parts, other_parts] =
-        [&file.old_text, &file.new_text, &other.new_text].map(|text| split_parts(text.as_bytes()));
+        [&file.old_text, &file.new_text, &other.new_text].map(|text| split_documents(text.as_bytes()));
     if file.old_text != other.old_text || old_parts.len() != own_parts.len() || old_parts.len() != other_parts.len() {
         return None;
     }
@@ -53,7 +53,7 @@ fn merge_edited_documents(file: &mut EditedFile, other: &EditedFile) -> Option<(
             text.replace_range(own.start..own.end, new);
         }
     }
-    let (_, encoding) = yaml::decode(file.old_bytes.clone()).ok()?;
-    (file.new_bytes, file.new_text) = (yaml::encode(&text, encoding)?, text);
+    let (_, encoding) = yaml::decode_file(file.old_bytes.clone()).ok()?;
+    (file.new_bytes, file.new_text) = (yaml::encode_file(&text, encoding)?, text);
     Some(())
 }

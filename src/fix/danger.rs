@@ -177,13 +177,16 @@ pub(super) fn judge_changed_workloads(
     let identify = |workload: &ManifestWorkload| {
         (workload.file().to_owned(), workload.name().clone(), workload.workload.object.clone())
     };
-    let (old_workloads, new_workloads) = (old.workloads_under(Some(policies)), new.workloads_under(Some(policies)));
+    let (old_workloads, new_workloads) = (
+        old.redis_workloads_with_image_aliases(Some(policies)),
+        new.redis_workloads_with_image_aliases(Some(policies)),
+    );
     let old_workloads: BTreeMap<_, _> = old_workloads.iter().map(|workload| (identify(workload), workload)).collect();
     let verdicts = map_in_parallel(&new_workloads, |new_workload| {
         let old_workload = old_workloads.get(&identify(new_workload))?;
         let edit = judge_edit(old_workload, new_workload, random_places, policies)?;
         let edited = EditedWorkload {
-            owner: new.find_id(new_workload, new_workload.name())?,
+            owner: new.find_document_id_for_workload(new_workload, new_workload.name())?,
             old: old_workload,
             new: new_workload,
             edit,
@@ -200,7 +203,11 @@ pub(super) fn judge_changed_workloads(
             },
             restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
             dangers: list_dangers(&edited),
-            documents: edit.objects.iter().filter_map(|name| new.find_id(new_workload, name)).collect(),
+            documents: edit
+                .objects
+                .iter()
+                .filter_map(|name| new.find_document_id_for_workload(new_workload, name))
+                .collect(),
         })
     });
     verdicts.into_iter().flatten().collect()
@@ -267,7 +274,8 @@ impl EditedWorkload<'_> {
         {
             dangers.push(Danger::EvictionPolicyWithoutMaxmemory);
         }
-        let was_known_cache = self.old.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys());
+        let was_known_cache =
+            self.old.find_purpose(self.policies).is_some_and(|purpose| purpose.is_known_to_tolerate_eviction());
         if !selection.withholds_as_in_0_6 && self.is_known_cache() && !was_known_cache {
             dangers.push(Danger::DeclaresCache);
         }
@@ -291,12 +299,14 @@ impl EditedWorkload<'_> {
         if self.edit.dissolves_cluster && !selection.withholds_as_in_0_6 {
             return Some(Danger::LosesCluster);
         }
-        let purpose = self.new.purpose(self.policies);
+        let purpose = self.new.find_purpose(self.policies);
         let empties = change.data > Some(DataOutcome::Unknown);
         let is_in_doubt =
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
-        let key_keeping_purpose = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
-        let may_be_emptied = selection.withholds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
+        let key_keeping_purpose =
+            purpose.as_ref().filter(|purpose| purpose.is_queue_or_store()).map(|purpose| purpose.value);
+        let may_be_emptied =
+            selection.withholds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::is_known_to_tolerate_eviction);
         if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
             return Some(Danger::LosesData {
                 purpose: key_keeping_purpose,
@@ -328,7 +338,7 @@ impl EditedWorkload<'_> {
     /// Returns true if the server's purpose allows it to lose keys. An eviction policy alone does not prove that,
     /// because stores and queues often have one by mistake.
     fn is_known_cache(&self) -> bool {
-        self.new.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys())
+        self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_known_to_tolerate_eviction())
     }
 
     fn find_required_memory_check(&self) -> Option<MemoryUsageCheck> {
@@ -344,7 +354,7 @@ impl EditedWorkload<'_> {
 
     fn needs_memory_check(&self, old: &Container, new: &Container, selection: &FixSelection) -> bool {
         if selection.withholds_as_in_0_6 {
-            let keeps_keys = self.new.purpose(self.policies).is_some_and(|purpose| purpose.keeps_keys());
+            let keeps_keys = self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_queue_or_store());
             let may_evict =
                 self.is_known_cache() || (!keeps_keys && Scene::has_disposable_data(&self.new.workload, new));
             return MemoryCeiling::find_new_or_lowered(old, new, may_evict).is_some();
@@ -361,7 +371,7 @@ impl EditedWorkload<'_> {
         if !self.new.workload.servers().any(lacks_maxmemory) {
             return false;
         }
-        self.new.decide(self.policies).iter().any(|detailed| {
+        self.new.judge_in_detail(self.policies).iter().any(|detailed| {
             let finding = &detailed.judged.finding;
             let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
             directive == Some(MAXMEMORY)
@@ -373,7 +383,7 @@ impl EditedWorkload<'_> {
 
 /// Returns true if a suggestion asks the user to turn on the append-only file at run time, which a restart undoes.
 fn has_pending_aof_precaution(workload: &ManifestWorkload, policies: &Policies, selection: &FixSelection) -> bool {
-    let fixable_findings = workload.find_fixable(policies, FixTrust::Suggested);
+    let fixable_findings = workload.list_fixable_findings(policies, FixTrust::Suggested);
     let mut first_suggestions = fixable_findings
         .iter()
         .filter(|fixable| selection.should_apply_suggestion_for(fixable))

@@ -13,7 +13,7 @@ use super::file::{EditedFile, split_concatenated_json_values};
 use crate::kubernetes::{list_differing_fields, to_printable_line};
 use crate::redis::{HIDDEN, Redacted, line_only_refers_to_secret, restore_secret_references};
 use crate::report::Page;
-use crate::yaml::{mask_document, split_parts};
+use crate::yaml::{redact_document, split_documents};
 
 const FILE: Style = Style::new().bold();
 const HUNK: Style = AnsiColor::Cyan.on_default();
@@ -110,7 +110,7 @@ fn write_diff_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Resul
 /// Redacts the YAML documents that overlap `shown_lines` (zero-based, ascending). Line numbers are preserved.
 fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
     let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
-    for part in split_parts(text.as_bytes()) {
+    for part in split_documents(text.as_bytes()) {
         let written = text.get(part.start..part.end).unwrap_or_default();
         let next = shown_lines.get(shown_lines.partition_point(|lines| lines.end < part.line));
         if next.is_none_or(|lines| lines.start >= part.line + written.matches('\n').count()) {
@@ -119,7 +119,8 @@ fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: f
         for piece in split_concatenated_json_values(text, part) {
             let written = text.get(piece.start..piece.end).unwrap_or_default();
             redacted.push_str(text.get(copied..piece.start).unwrap_or_default());
-            redacted.push_str(&mask_document(written, HIDDEN, hide).unwrap_or_else(|| redact_unparsable_text(written)));
+            redacted
+                .push_str(&redact_document(written, HIDDEN, hide).unwrap_or_else(|| redact_unparsable_text(written)));
             copied = piece.end;
         }
     }
@@ -224,7 +225,7 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
 fn redact_kustomize_patch(patch: &Value, targets_secret: bool) -> Value {
     match patch.as_str() {
         Some(text) if !targets_secret => {
-            mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| redact_unparsable_text(text)).into()
+            redact_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| redact_unparsable_text(text)).into()
         }
         _ => Value::Null,
     }

@@ -89,7 +89,7 @@ struct DirectiveWriter<'a> {
 
 impl DirectiveWriter<'_> {
     fn find_document_id(&self, name: &ObjectRef) -> Option<DocumentId> {
-        self.round.set.find_id(self.due.workload, name)
+        self.round.set.find_document_id_for_workload(self.due.workload, name)
     }
 
     fn find_current_value(&self, place: &Place) -> Option<&Value> {
@@ -183,7 +183,8 @@ impl DirectiveWriter<'_> {
     /// Parses a workload as it was at the start of this round of fixes, but with one edited object: the workload itself
     /// or a ConfigMap.
     fn read_model_with_edit(&self, workload: &ManifestWorkload, edited: &ObjectAfterFix) -> Option<Arc<Workload>> {
-        let is_edited = self.round.set.find_id(workload, workload.name()) == Some(edited.document);
+        let is_edited =
+            self.round.set.find_document_id_for_workload(workload, workload.name()) == Some(edited.document);
         let object = if is_edited { &edited.object } else { workload.object() };
         let inventory = Layered::with(workload.inventory(), Arc::clone(&edited.object));
         let surroundings = Surroundings::from(&inventory as &dyn Inventory);

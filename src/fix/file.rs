@@ -8,13 +8,15 @@ use serde_json::Value;
 
 use super::cause::FileRefusal;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::Document;
-use crate::yaml::{self, Change, Diagnostic, EditError, Part, Position, Span, read_part, split_parts};
+use crate::manifests::ManifestDocument;
+use crate::yaml::{
+    self, Diagnostic, DocumentRange, EditError, ObjectEdit, Position, Span, parse_document, split_documents,
+};
 
 /// An object as it was read (`old`), and the `document` that contains its fixed version.
 pub(super) struct ChangedDocument<'a> {
     pub(super) old: &'a Value,
-    pub(super) document: &'a Document,
+    pub(super) document: &'a ManifestDocument,
     /// The new objects to insert after this document.
     pub(super) added: Vec<&'a Value>,
 }
@@ -35,14 +37,14 @@ pub(super) fn write_changed_objects_into_file_text(
     changed: &[ChangedDocument],
 ) -> Result<EditedFile, Box<Diagnostic>> {
     let (text, encoding) =
-        yaml::decode(bytes.clone()).map_err(|_| FileRefusal::ChangedMeanwhile.to_diagnostic(file_name))?;
+        yaml::decode_file(bytes.clone()).map_err(|_| FileRefusal::ChangedMeanwhile.to_diagnostic(file_name))?;
     let mut pending: PendingObjectsByLine = BTreeMap::new();
     for change in changed {
-        let (line, path) = change.document.address();
+        let (line, path) = change.document.start_line_and_yaml_path();
         pending.entry(line).or_default().entry(make_object_key(&path, change.old)).or_default().push(change);
     }
     let (mut edited, mut copied) = (String::with_capacity(text.len() + 256), 0);
-    for part in split_parts(text.as_bytes()) {
+    for part in split_documents(text.as_bytes()) {
         let Some(objects) = pending.get_mut(&part.line) else { continue };
         for piece in split_concatenated_json_values(&text, part) {
             edited.push_str(text.get(copied..piece.start).unwrap_or_default());
@@ -54,7 +56,7 @@ pub(super) fn write_changed_objects_into_file_text(
     if pending.values().flat_map(BTreeMap::values).any(|remaining| !remaining.is_empty()) {
         return Err(FileRefusal::ChangedMeanwhile.to_diagnostic(file_name).into());
     }
-    let new_bytes = yaml::encode(&edited, encoding);
+    let new_bytes = yaml::encode_file(&edited, encoding);
     let new_bytes = new_bytes.ok_or_else(|| FileRefusal::Encoding.to_diagnostic(file_name))?;
     Ok(EditedFile { name: Arc::clone(file_name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
 }
@@ -70,19 +72,19 @@ fn make_object_key(path: &yaml::Path, object: &Value) -> (yaml::Path, String, St
 }
 
 /// Splits a document into its JSON values if it has several in a row, as in the output of `jq -c`.
-pub(super) fn split_concatenated_json_values(text: &str, part: Part) -> Vec<Part> {
+pub(super) fn split_concatenated_json_values(text: &str, part: DocumentRange) -> Vec<DocumentRange> {
     let written = text.get(part.start..part.end).unwrap_or_default();
     if !written.trim_start().starts_with(['{', '[']) {
         return vec![part];
     }
     let mut values = serde_json::Deserializer::from_str(written).into_iter::<IgnoredAny>();
-    let mut pieces: Vec<Part> = Vec::new();
+    let mut pieces: Vec<DocumentRange> = Vec::new();
     while let Some(value) = values.next() {
         if value.is_err() {
             return vec![part];
         }
         let start = pieces.last().map_or(part.start, |last| last.end);
-        pieces.push(Part { start, end: part.start + values.byte_offset(), ..part });
+        pieces.push(DocumentRange { start, end: part.start + values.byte_offset(), ..part });
     }
     if let Some(last) = pieces.last_mut() {
         last.end = part.end;
@@ -94,11 +96,11 @@ pub(super) fn split_concatenated_json_values(text: &str, part: Part) -> Vec<Part
 fn edit_document_text(
     file_name: &Arc<str>,
     text: &str,
-    part: Part,
+    part: DocumentRange,
     objects: &mut ObjectsByIdentity,
 ) -> Result<String, Box<Diagnostic>> {
     let written = text.get(part.start..part.end).unwrap_or_default();
-    let mut items = read_part(file_name, text.as_bytes(), part).items;
+    let mut items = parse_document(file_name, text.as_bytes(), part).items;
     let mut old_values = Vec::new();
     let mut added = Vec::new();
     for (index, item) in items.iter_mut().enumerate() {
@@ -115,22 +117,26 @@ fn edit_document_text(
             new_object["apiVersion"] = object["apiVersion"].clone();
             added.push(new_object);
         }
-        let new = restore_written_api_version_and_namespace(changed.document.value(), &item.value);
+        let new = restore_written_api_version_and_namespace(changed.document.load_object(), &item.value);
         old_values.push((index, std::mem::replace(&mut item.value, new)));
     }
     let mut changes = Vec::with_capacity(old_values.len());
     for (index, old) in &old_values {
-        changes.extend(items.get(*index).map(|item| Change { keys: item.path.keys(), old, new: &item.value }));
+        changes.extend(items.get(*index).map(|item| ObjectEdit {
+            keys: item.path.to_key_strings(),
+            old,
+            new: &item.value,
+        }));
     }
     if changes.is_empty() {
         return Ok(written.to_owned());
     }
     let edited = yaml::edit_document(written, &changes)
         .map_err(|error| make_edit_error_diagnostic(file_name, text, part, error))?;
-    let parts = split_parts(edited.as_bytes()).into_iter();
-    let read: Vec<_> = parts.flat_map(|part| read_part(file_name, edited.as_bytes(), part).items).collect();
+    let parts = split_documents(edited.as_bytes()).into_iter();
+    let read: Vec<_> = parts.flat_map(|part| parse_document(file_name, edited.as_bytes(), part).items).collect();
     if read != items {
-        return Err(make_edit_error_diagnostic(file_name, text, part, EditError::Layout).into());
+        return Err(make_edit_error_diagnostic(file_name, text, part, EditError::UnsupportedLayout).into());
     }
     Ok(append_yaml_documents(edited, &added))
 }
@@ -139,7 +145,7 @@ fn append_yaml_documents(mut text: String, objects: &[Value]) -> String {
     let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
     for object in objects {
         let gap = if text.ends_with('\n') { "" } else { "\n" };
-        text.push_str(&format!("{gap}---\n{}\n", yaml::print_block(object, 2)).replace('\n', newline));
+        text.push_str(&format!("{gap}---\n{}\n", yaml::format_as_block_yaml(object, 2)).replace('\n', newline));
     }
     text
 }
@@ -159,13 +165,13 @@ fn restore_written_api_version_and_namespace(object: &Value, written: &Value) ->
     object
 }
 
-fn make_edit_error_diagnostic(file_name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
+fn make_edit_error_diagnostic(file_name: &Arc<str>, text: &str, part: DocumentRange, error: EditError) -> Diagnostic {
     let has_merge = text.get(part.start..part.end).is_some_and(|written| written.contains("<<:"));
     let (byte, cause) = match error {
-        EditError::Shared { byte, .. } => (byte, FileRefusal::Edit(error)),
-        EditError::Layout if has_merge => (0, FileRefusal::MergeKey),
-        EditError::Layout => (0, FileRefusal::Edit(error)),
+        EditError::SharedByAnchor { byte, .. } => (byte, FileRefusal::Edit(error)),
+        EditError::UnsupportedLayout if has_merge => (0, FileRefusal::MergeKey),
+        EditError::UnsupportedLayout => (0, FileRefusal::Edit(error)),
     };
-    let position = Position::START.after(text.get(..part.start + byte).unwrap_or_default());
-    cause.to_diagnostic(file_name).with_location(file_name, Span::at(position))
+    let position = Position::START.advanced_past(text.get(..part.start + byte).unwrap_or_default());
+    cause.to_diagnostic(file_name).with_location(file_name, Span::empty_at(position))
 }

@@ -34,7 +34,7 @@ impl LargeMemoryChange {
     /// Returns the large memory change that a fix makes; `None` if there is none, or if the size from `--memory` covers
     /// it.
     pub(super) fn detect_in_fix(selected: &PendingFileFix, memory_option_bytes: Option<u64>) -> Option<Self> {
-        let (workload, old) = (selected.workload, selected.workload.resource());
+        let (workload, old) = (selected.workload, selected.workload.written_object());
         let new = apply_fix_if_it_sets_memory(selected)?;
         for place in list_differing_fields(old, &new).iter().filter(|place| is_memory_request_or_limit(place)) {
             let resources = place.parent()?.parent()?;
@@ -117,10 +117,10 @@ pub(super) fn is_memory_request_or_limit(at: &Pointer) -> bool {
 /// Returns the workload's object with the fix applied; `None` if the fix sets no memory.
 fn apply_fix_if_it_sets_memory(selected: &PendingFileFix) -> Option<Value> {
     if !selected.chosen.fields.is_empty() {
-        return selected.chosen.apply_to_operator_resource(selected.workload.resource());
+        return selected.chosen.apply_to_operator_resource(selected.workload.written_object());
     }
     selected.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory_request_or_limit(at)))?;
-    selected.apply_to_copy(selected.workload.resource())
+    selected.apply_to_copy(selected.workload.written_object())
 }
 
 fn read_memory_bytes(object: &Value, resources: &Pointer, requests_or_limits: &str) -> Option<u64> {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use super::helm::fix_releases;
 use super::run::FixRunOutcome;
 use super::selection::FixSelection;
-use crate::manifests::{Overlay, Project};
+use crate::manifests::{KustomizeOverlay, Project};
 use crate::policy::Policies;
 
 /// Runs [`fix_releases`] on all releases, including those in `helmCharts`, and rebuilds the overlays with the edited
@@ -19,13 +19,15 @@ pub(super) fn fix_releases_including_overlay_charts(
     selection: &FixSelection,
 ) -> FixRunOutcome {
     let mut editable_files = editable_files.clone();
-    editable_files.retain(|file| !project.overlays.find_unnamed_reader(file).is_some_and(Overlay::uses_charts));
+    editable_files.retain(|file| {
+        !project.overlays.find_outside_overlay_that_reads(file).is_some_and(KustomizeOverlay::uses_helm_charts)
+    });
     let count = project.renderings.len();
-    project.add_overlay_releases();
+    project.add_releases_for_overlay_charts();
     let outcome = fix_releases(project, &editable_files, policies, selection);
     let edits =
         outcome.files.iter().filter_map(|file| Some((fs::canonicalize(&*file.name).ok()?, file.new_text.clone())));
-    project.remove_overlay_releases(count, edits.collect());
+    project.remove_overlay_releases_and_keep_edits(count, edits.collect());
     outcome
 }
 

@@ -50,9 +50,9 @@ impl PlannedFixes {
     }
 
     fn copy_manifests_without_fixes(&self, set: &ManifestSet) -> ManifestSet {
-        let mut original = set.copy();
+        let mut original = set.clone_documents_and_origin();
         for (document, object) in &self.originals {
-            original.replace(*document, Arc::clone(object));
+            original.replace_object(*document, Arc::clone(object));
         }
         original
     }
@@ -73,7 +73,7 @@ impl PlannedFixes {
         let resolved: Vec<Danger> =
             creating.map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding))).collect();
         let mut restarting = BTreeMap::new();
-        let workloads = set.workloads_under(Some(policies));
+        let workloads = set.redis_workloads_with_image_aliases(Some(policies));
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !resolved.contains(danger));
         }
@@ -88,8 +88,9 @@ impl PlannedFixes {
             if !verdict.dangers.is_empty() {
                 continue;
             }
-            let is_judged =
-                |workload: &&ManifestWorkload| set.find_id(workload, workload.name()) == Some(verdict.owner);
+            let is_judged = |workload: &&ManifestWorkload| {
+                set.find_document_id_for_workload(workload, workload.name()) == Some(verdict.owner)
+            };
             for change in self.list_changes_affecting_workload(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };
                 if workloads
@@ -128,10 +129,10 @@ impl PlannedFixes {
     ) -> BTreeMap<PlannedFindingKey, Danger> {
         let mut unresolved: Vec<_> =
             verdicts.into_iter().map(|verdict| (self.list_changes_affecting_workload(&verdict), verdict)).collect();
-        let (mut culprits, mut state) = (BTreeMap::new(), set.copy());
+        let (mut culprits, mut state) = (BTreeMap::new(), set.clone_documents_and_origin());
         while !unresolved.is_empty() {
             for change in unresolved.iter().filter_map(|(changes, _)| changes.last()) {
-                state.replace(change.document, Arc::clone(&change.old));
+                state.replace_object(change.document, Arc::clone(&change.old));
             }
             let current_verdicts = judge(&state);
             unresolved.retain_mut(|(changes, verdict)| {

@@ -16,7 +16,7 @@ use crate::patch::stages::stage_of_finding;
 use crate::report::Page;
 use crate::rules::Stage;
 use crate::rules::lines::AdviceSnippet;
-use crate::yaml::print_block;
+use crate::yaml::format_as_block_yaml;
 
 const BOLD: Style = Style::new().bold();
 
@@ -199,13 +199,13 @@ pub(super) fn write_unfixed_by_workload(page: &mut Page<'_>, unfixed: &[UnfixedF
                 page.write_wrapped(&format!("held: {danger}"), 4)?;
             }
             for object in objects {
-                print_block(object, 2)
+                format_as_block_yaml(object, 2)
                     .lines()
                     .try_for_each(|line| writeln!(page.out, "      {}", to_printable_line(line)))?;
             }
             for AdviceSnippet { heading, body, .. } in lines {
                 writeln!(page.out, "    {}:", to_printable_line(heading))?;
-                let text = body.as_str().map_or_else(|| print_block(body, 2), str::to_owned);
+                let text = body.as_str().map_or_else(|| format_as_block_yaml(body, 2), str::to_owned);
                 text.lines().try_for_each(|line| writeln!(page.out, "      {}", to_printable_line(line)))?;
             }
         }

@@ -197,7 +197,7 @@ mod tests {
     fn find_ceiling(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<MemoryCeiling> {
         let [old, new] = [old, new].map(|(args, limits)| {
             let set = read_pod(&format!("args: [{args}], resources: {{limits: {{{limits}}}}}"));
-            set.workloads()[0].workload.servers().next().unwrap().clone()
+            set.redis_workloads()[0].workload.servers().next().unwrap().clone()
         });
         MemoryCeiling::find_new_or_lowered(&old, &new, may_evict)
     }
@@ -253,7 +253,7 @@ mod tests {
             ("args: [--port, '0', --tls-port, '6379']", None),
         ] {
             let set = read_pod(fields);
-            let workloads = set.workloads();
+            let workloads = set.redis_workloads();
             let command = format_info_memory_command(&workloads[0], workloads[0].workload.servers().next().unwrap());
             assert_eq!(command, end.map(|end| format!("{start}{end}")));
         }

@@ -106,7 +106,7 @@ impl PlannedFixes {
         // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
         // reported.
         plan.blocked.extend(self.applied.iter().filter(|(_, fix)| fix.creates_objects()).map(|(key, _)| key.clone()));
-        let mut next = set.copy();
+        let mut next = set.clone_documents_and_origin();
         plan.apply_fixes_until_stable(&mut next, policies, selection);
         let verdicts = judge_changed_workloads([set, &next], &RandomFieldDetector::default(), policies, |edited| {
             edited.list_dangers(selection)

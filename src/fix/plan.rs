@@ -15,7 +15,7 @@ use super::selection::FixSelection;
 use super::withheld::{WithheldRiskyFix, disables_snapshots_in_shared_source};
 use crate::engine::{self, Alternative, FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, Pointer};
-use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::manifests::{DocumentId, ManifestDocument, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::patch;
 use crate::patch::stages::{group_by_stage, repeat_until_unchanged_with_extra_rounds, stage_of_finding};
 use crate::policy::{Policies, ShownAdvice};
@@ -49,7 +49,7 @@ pub(crate) struct AppliedFileFix {
 
 impl AppliedFileFix {
     /// Creates the record of a fix, with `document` as both the workload and the changed object.
-    fn new(owner: DocumentId, document: &Document, fixable: FixableFinding, chosen: Alternative) -> Self {
+    fn new(owner: DocumentId, document: &ManifestDocument, fixable: FixableFinding, chosen: Alternative) -> Self {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
         Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, effect: None }
     }
@@ -130,7 +130,7 @@ impl PlannedFixes {
                 |is_last_round| {
                     // Computing advice is only needed for suggestions in a chart's values, and for findings that remain
                     // unfixed at the end.
-                    let reads_values = self.originals.is_empty() && set.anchor_file().is_some();
+                    let reads_values = self.originals.is_empty() && set.rendering_source_file().is_some();
                     let mut step = self.run_fix_round(
                         set,
                         if reads_values { policies } else { &without_advice },
@@ -143,7 +143,7 @@ impl PlannedFixes {
                     starts_over = matches!(step, FixRoundResult::StartOver);
                     let FixRoundResult::Changed(drafts) = step else { return false };
                     for (document, object) in drafts {
-                        if let Some(original) = set.replace(document, object) {
+                        if let Some(original) = set.replace_object(document, object) {
                             self.originals.entry(document).or_insert(original);
                         }
                     }
@@ -163,7 +163,7 @@ impl PlannedFixes {
 
     pub(super) fn revert_all_fixes(&mut self, set: &mut ManifestSet) {
         for (document, original) in std::mem::take(&mut self.originals) {
-            set.replace(document, original);
+            set.replace_object(document, original);
         }
         self.applied.clear();
         self.changes.clear();
@@ -176,7 +176,7 @@ impl PlannedFixes {
         selection: &FixSelection,
         is_last_round: bool,
     ) -> FixRoundResult {
-        let workloads = set.workloads_under(Some(policies));
+        let workloads = set.redis_workloads_with_image_aliases(Some(policies));
         let requested = sum_memory_request_bytes(&workloads);
         if self.originals.is_empty() {
             self.original_request_bytes = requested;
@@ -249,7 +249,7 @@ impl PlannedFixes {
         selection: &FixSelection,
     ) -> SelectedFixes<'a> {
         let findings = map_in_parallel(workloads, |workload| {
-            workload.find_fixable(policies, selection.lowest_trust_to_consider())
+            workload.list_fixable_findings(policies, selection.lowest_trust_to_consider())
         });
         let mut selected = SelectedFixes::default();
         (self.skipped_unsafe_count, self.over_quota, self.withheld, self.unfixed) = Default::default();
@@ -257,13 +257,15 @@ impl PlannedFixes {
             self.helm_value_suggestions.clear();
         }
         for (workload, findings) in workloads.iter().zip(findings) {
-            let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
+            let owner = set
+                .find_document_id_for_workload(workload, workload.name())
+                .filter(|owner| !selection.skipped.contains(owner));
             let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
             for fixable in findings.iter().filter(|fixable| selection.includes_finding(&fixable.finding)) {
                 if let Some(danger) = self.withheld_as_harmful.get(&to_planned_finding_key(owner, fixable)) {
                     self.unfixed.push(UnfixedFinding::withheld_for_danger(
                         fixable,
-                        workload.anchor_file(),
+                        workload.source_file(),
                         danger,
                         selection,
                     ));
@@ -299,7 +301,7 @@ impl PlannedFixes {
                     }
                     _ => {}
                 }
-                self.unfixed.push(UnfixedFinding::new(fixable, workload.anchor_file(), selection));
+                self.unfixed.push(UnfixedFinding::new(fixable, workload.source_file(), selection));
             }
         }
         selected
@@ -309,7 +311,7 @@ impl PlannedFixes {
     fn accept_fix_or_record_skip_reason<'a>(
         &mut self,
         pending: PendingFileFix<'a>,
-        document: &Document,
+        document: &ManifestDocument,
         selection: &FixSelection,
     ) -> Option<PendingFileFix<'a>> {
         let (key, finding) = (to_planned_finding_key(pending.owner, &pending.fixable), &pending.fixable.finding);
@@ -354,17 +356,17 @@ impl PlannedFixes {
         let mut skipped = selection.skipped.clone();
         for workload in workloads {
             let service = workload.workload.governing.as_ref().and_then(|governing| governing.service.value());
-            skipped.extend(service.and_then(|service| set.find_id(workload, &service.object)));
+            skipped.extend(service.and_then(|service| set.find_document_id_for_workload(workload, &service.object)));
         }
         let mut drafts = BTreeMap::new();
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
-            let Some(service) = set.document(document).map(Document::value) else { continue };
+            let Some(service) = set.document(document).map(ManifestDocument::load_object) else { continue };
             let fixable = engine::find_fixable_finding_on_new_service(policies, service);
             let Some(fixable) = fixable.filter(|fixable| selection.includes_finding(&fixable.finding)) else {
                 continue;
             };
             if selection.protects_running_servers() {
-                let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));
+                let file = set.rendering_source_file().or(set.document(document).map(|service| &*service.file));
                 self.unfixed.push(UnfixedFinding::withheld_for_cluster_ip_change(&fixable, file.unwrap_or_default()));
                 continue;
             }
@@ -399,9 +401,9 @@ impl PlannedFixes {
             let Some((workload_document, changed)) = set.document(owner).zip(set.document(document)) else { continue };
             let mut applied = AppliedFileFix::new(owner, changed, fixable.clone(), chosen.clone());
             applied.file = Arc::clone(&workload_document.file);
-            applied.note = format_immutable_field_warning(&changed.name, changed.value(), &object);
+            applied.note = format_immutable_field_warning(&changed.name, changed.load_object(), &object);
             applied.chosen.description = description.unwrap_or(applied.chosen.description);
-            let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.value()));
+            let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.load_object()));
             self.changes.push(ObjectChangeByFix { key: key.clone(), document, old, new: object });
             self.applied.insert(key.clone(), applied);
         }

@@ -23,7 +23,7 @@ pub(crate) fn fix_project(
     policies: &Policies,
     selection: &FixSelection,
 ) -> FixRunOutcome {
-    let waiting = find_servers_awaiting_memory_limit(project.sets(), policies, selection);
+    let waiting = find_servers_awaiting_memory_limit(project.manifest_sets(), policies, selection);
     // Helm releases are fixed first, because their edits replace renderings, whose remaining fixes are listed
     // afterwards.
     let mut releases = fix_releases_including_overlay_charts(project, editable_files, policies, selection);
@@ -41,12 +41,13 @@ fn fix_manifests_and_overlays(
     selection: &FixSelection,
 ) -> FixRunOutcome {
     let mut outcome = fix_plain_manifests(project, policies, selection);
-    outcome.is_partial |= project.unjudged.has_reported();
-    let patched: Vec<_> = project.renderings.iter().map(|set| project.patches.find_changed(set, policies)).collect();
+    outcome.is_partial |= project.unjudged.has_input_to_report();
+    let patched: Vec<_> =
+        project.renderings.iter().map(|set| project.patches.find_possibly_patched_documents(set, policies)).collect();
     let mut overlays = fix_overlays(project, editable_files, &patched, (policies, selection));
     outcome.append(std::mem::take(&mut overlays.outcome));
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
-        outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
+        outcome.is_partial |= rendering.unread_redis_count > 0 || !rendering.list_unjudged_objects().is_empty();
         let mut plan = PlannedFixes::default();
         plan.apply_harmless_fixes(rendering, policies, selection);
         outcome.next_runs.merge(plan.plan_follow_up_runs(rendering, policies, selection));
@@ -74,12 +75,14 @@ fn fix_manifests_and_overlays(
 
 /// Fixes the plain manifests. For objects that Flux or Argo CD may patch, the fixes are only listed.
 fn fix_plain_manifests(project: &mut Project, policies: &Policies, selection: &FixSelection) -> FixRunOutcome {
-    let mut unpatched =
-        FixSelection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
-    for overlay in &project.overlays.unnamed {
+    let mut unpatched = FixSelection {
+        skipped: project.patches.find_possibly_patched_documents(&project.plain, policies),
+        ..selection.clone()
+    };
+    for overlay in &project.overlays.outside_given_paths {
         unpatched
             .files_of_other_overlays
-            .extend(overlay.list_inputs().map(|file| (file.to_owned(), overlay.name().to_owned())));
+            .extend(overlay.list_input_paths().map(|file| (file.to_owned(), overlay.display_file_name().to_owned())));
     }
     let mut outcome = fix_manifests(&mut project.plain, policies, &unpatched, &[]);
     if !unpatched.skipped.is_empty() {

@@ -44,7 +44,7 @@ impl Rendering {
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
         let mut serious = BTreeSet::new();
         let policies = &policies.with_shown_advice(ShownAdvice::None);
-        for workload in set.workloads_under(Some(policies)) {
+        for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             for judged in workload.judge(policies) {
                 findings.insert(FindingId::from_finding(&judged.finding));
                 serious.extend(
@@ -53,7 +53,7 @@ impl Rendering {
             }
             findings.extend(
                 workload
-                    .find_fixable(policies, FixTrust::Unsafe)
+                    .list_fixable_findings(policies, FixTrust::Unsafe)
                     .iter()
                     .map(|fixable| FindingId::from_finding(&fixable.finding)),
             );

@@ -129,7 +129,7 @@ mod tests {
         ] {
             let sets = [read_deployment(old), read_deployment(new)];
             assert_eq!(
-                causes_needless_restart(&sets[0].workloads()[0], &sets[1].workloads()[0]),
+                causes_needless_restart(&sets[0].redis_workloads()[0], &sets[1].redis_workloads()[0]),
                 expected,
                 "{old} to {new}"
             );

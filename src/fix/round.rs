@@ -59,7 +59,9 @@ impl<'a> FixRound<'a> {
     ) -> Self {
         let mut readers: BTreeMap<DocumentId, Vec<&ManifestWorkload>> = BTreeMap::new();
         for workload in workloads {
-            for document in list_referenced_config_maps(workload).filter_map(|name| set.find_id(workload, name)) {
+            for document in list_referenced_config_maps(workload)
+                .filter_map(|name| set.find_document_id_for_workload(workload, name))
+            {
                 readers.entry(document).or_default().push(workload);
             }
         }
@@ -68,7 +70,7 @@ impl<'a> FixRound<'a> {
 
     /// Returns an object as this round has changed it so far.
     pub(super) fn current_object(&self, document: DocumentId) -> Option<&Arc<Value>> {
-        self.drafts.get(&document).or_else(|| Some(self.set.document(document)?.value()))
+        self.drafts.get(&document).or_else(|| Some(self.set.document(document)?.load_object()))
     }
 
     pub(super) fn workloads_using_config_map(&self, config_map: DocumentId) -> &[&'a ManifestWorkload<'a>] {

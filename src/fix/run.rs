@@ -142,7 +142,7 @@ pub(crate) fn fix_manifests(
         added_memory,
         ..
     } = plan;
-    let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
+    let is_partial = set.unread_redis_count > 0 || !set.list_unjudged_objects().is_empty();
     let applied = applied.into_values().collect();
     FixRunOutcome {
         files,
@@ -171,7 +171,8 @@ fn compute_edited_files(
         let fixes = plan.applied.range((*id, String::new(), String::new())..).take_while(|(key, _)| key.0 == *id);
         let added: Vec<_> =
             fixes.flat_map(|(_, applied)| list_objects_created_by_edits(&applied.chosen.edits)).collect();
-        if let Some(document) = set.document(*id).filter(|document| document.value() != old || !added.is_empty()) {
+        if let Some(document) = set.document(*id).filter(|document| document.load_object() != old || !added.is_empty())
+        {
             by_file.entry(&document.file).or_default().push(ChangedDocument { old, document, added });
         }
     }

@@ -155,7 +155,7 @@ impl FixSelection {
         fixable: &FixableFinding,
     ) -> Option<Applicability> {
         let fix = fixable.automatic_fix().filter(|fix| fix.capacity_shortage.is_none())?;
-        let owner = workload.set().find_id(workload, workload.name())?;
+        let owner = workload.manifest_set().find_document_id_for_workload(workload, workload.name())?;
         match self.find_reason_to_withhold(&PendingFileFix {
             workload,
             owner,
@@ -183,7 +183,10 @@ mod tests {
     fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
         let policies = Policies::load_profile_with_ruleset("resilient", Some(Ruleset::V0_4)).unwrap();
         let set = ManifestSet::from_text("jobs.yaml", QUEUE, None);
-        set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
+        set.redis_workloads()[0]
+            .list_fixable_findings(&policies, least)
+            .into_iter()
+            .find(|fixable| fixable.finding.rule == rule)
     }
 
     fn suggested_selection(gate: Gate, is_new: bool) -> FixSelection {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::kubernetes::to_printable_line;
 use crate::redis::Redacted;
 use crate::report::Page;
-use crate::yaml::print_block;
+use crate::yaml::format_as_block_yaml;
 
 pub(crate) struct UnprovedPatch {
     /// The file to paste the patch into: the kustomization, or the manifest of the Flux or Argo CD object that deploys
@@ -23,8 +23,8 @@ impl UnprovedPatch {
             &format!("To paste into the `patches` of {}, though no build has proved it:", self.file),
             0,
         )?;
-        let patch = print_block(Redacted::object(&self.content).value(), 2) + "\n";
-        for line in print_block(&json!([{"target": self.target, "patch": patch}]), 2).lines() {
+        let patch = format_as_block_yaml(Redacted::object(&self.content).value(), 2) + "\n";
+        for line in format_as_block_yaml(&json!([{"target": self.target, "patch": patch}]), 2).lines() {
             writeln!(page.out, "  {}", to_printable_line(line))?;
         }
         writeln!(page.out)

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::kubernetes::to_printable_line;
 use crate::redis::Redacted;
 use crate::report::Page;
-use crate::yaml::print_block;
+use crate::yaml::format_as_block_yaml;
 
 const BOLD: Style = Style::new().bold();
 
@@ -43,7 +43,7 @@ impl UnwrittenReleaseFixes {
         }
         if !self.values.is_null() {
             page.write_wrapped("Paste these values (not tested):", 2)?;
-            for line in print_block(Redacted::object(&self.values).value(), 2).lines() {
+            for line in format_as_block_yaml(Redacted::object(&self.values).value(), 2).lines() {
                 writeln!(page.out, "    {}", to_printable_line(line))?;
             }
         }

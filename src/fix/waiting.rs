@@ -34,11 +34,13 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
     let with_size = policies.with_fix_for_missing_memory_limit(TRIAL_LIMIT_BYTES);
     let mut waiting = Vec::new();
     for set in sets {
-        for workload in set.workloads_under(Some(policies)) {
+        for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             if workload.workload.servers().all(|server| server.memory.most_bytes().is_some()) {
                 continue;
             }
-            let Some(document) = set.find_id(&workload, workload.name()).and_then(|id| set.document(id)) else {
+            let Some(document) =
+                set.find_document_id_for_workload(&workload, workload.name()).and_then(|id| set.document(id))
+            else {
                 continue;
             };
             let (manual, despite_size) = (

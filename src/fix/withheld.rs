@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::growth::LargeMemoryChange;
 use super::round::PendingFileFix;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::is_in_kustomization;
+use crate::manifests::is_listed_by_nearby_kustomization;
 use crate::patch::stages::stage_of_finding;
 use crate::rules::{Edit, Finding, SAVE, Stage};
 use crate::workload::Config;
@@ -62,7 +62,11 @@ impl fmt::Display for FileFixRisk {
 /// volume.
 pub(super) fn disables_snapshots_in_shared_source(PendingFileFix { workload, chosen, .. }: &PendingFileFix) -> bool {
     chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
-        && (workload.is_rendered() || workload.files().iter().any(|file| is_in_kustomization(Path::new(file))))
+        && (workload.is_rendered()
+            || workload
+                .list_own_and_related_files()
+                .iter()
+                .any(|file| is_listed_by_nearby_kustomization(Path::new(file))))
 }
 
 /// Returns true if a fix is derived from a configuration that only a Redis release newer than all known ones could

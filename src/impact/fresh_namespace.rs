@@ -9,16 +9,16 @@ use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, arra
 
 /// An inventory that hides the Pods, revisions and claims that an existing workload of the same name has created.
 pub(super) struct FreshNamespace<'a> {
-    below: &'a dyn Inventory,
+    inner: &'a dyn Inventory,
     workload: &'a Value,
 }
 
 impl<'a> FreshNamespace<'a> {
     pub(super) fn new(inventory: &'a dyn Inventory, workload: &'a Value) -> Self {
-        Self { below: inventory, workload }
+        Self { inner: inventory, workload }
     }
 
-    fn is_made(&self, object: &ObjectRef) -> bool {
+    fn is_created_by_workload(&self, object: &ObjectRef) -> bool {
         let is_revision = Kind::of(object).is_some_and(|kind| kind.role == KindRole::Revision);
         match object.kind.as_str() {
             "Pod" | "ReplicaSet" => true,
@@ -36,8 +36,8 @@ impl Inventory for FreshNamespace<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         match lookup {
             Lookup::Pods(..) => Seen::Absent,
-            Lookup::Object(object) if self.is_made(object) => Seen::Absent,
-            other => self.below.look(other),
+            Lookup::Object(object) if self.is_created_by_workload(object) => Seen::Absent,
+            other => self.inner.look(other),
         }
     }
 }

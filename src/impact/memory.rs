@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::change::Change;
+use super::change::UnderBothPolicies;
 use crate::kubernetes::capacity::{PodGroup, QuotaScopes, RequestsOrLimits, ResourceQuota, ScopeError};
 use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text_at};
 use crate::manifests::ManifestSet;
@@ -13,7 +13,7 @@ use crate::operators::expand_with_twins;
 
 /// An amount of requested memory, summed over Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Memory {
+pub(crate) struct RequestedMemory {
     /// The total in bytes. A DaemonSet whose number of nodes is unknown counts as one Pod.
     pub(crate) bytes: i64,
     /// The part of `bytes` that comes from such DaemonSets, and is needed again on every further node.
@@ -25,18 +25,18 @@ pub(crate) struct Memory {
 pub(crate) struct NamespaceMemory {
     pub(crate) namespace: String,
     /// The change in memory requests compared with the current policy; negative if they shrink.
-    pub(crate) added: Memory,
-    pub(crate) quotas: Vec<Quota>,
+    pub(crate) added: RequestedMemory,
+    pub(crate) quotas: Vec<MemoryQuota>,
 }
 
 /// A `ResourceQuota` that limits memory requests.
 #[derive(Debug)]
-pub(crate) struct Quota {
+pub(crate) struct MemoryQuota {
     pub(crate) name: String,
     /// The quota's hard limit on memory requests, in bytes.
     pub(crate) hard: u64,
     /// The memory that remains under the proposed policy, or the reason why that is unknown.
-    pub(crate) remaining: Result<Remaining, QuotaError>,
+    pub(crate) remaining: Result<QuotaRemainder, QuotaError>,
 }
 
 /// The reason why the remaining memory of a quota can't be computed.
@@ -50,7 +50,7 @@ pub(crate) enum QuotaError {
 
 /// The memory that remains of a quota under the proposed policy.
 #[derive(Debug)]
-pub(crate) struct Remaining {
+pub(crate) struct QuotaRemainder {
     /// The remaining bytes. A negative number means that the quota will reject Pods.
     pub(crate) bytes: i64,
     /// The bytes that DaemonSets take from the remainder for each node after the first.
@@ -63,38 +63,45 @@ pub(crate) struct Remaining {
 /// A workload as the API server would store it after a rollout, under the current and under the proposed policy.
 pub(crate) struct StoredWorkload {
     pub(crate) object: ObjectRef,
-    pub(crate) stored: Change<Arc<Value>>,
+    pub(crate) stored: UnderBothPolicies<Arc<Value>>,
 }
 
 impl StoredWorkload {
     /// Expands an operator's resource into its component workloads, which keep the resource's name. Any other workload
     /// is returned unchanged.
-    pub(crate) fn into_workloads(self, manifests: &dyn Inventory) -> Vec<Self> {
-        let Change { old: Some(old), new: Some(new) } = self.stored.map(|stored| expand_with_twins(stored, manifests))
+    pub(crate) fn expand_into_components(self, manifests: &dyn Inventory) -> Vec<Self> {
+        let UnderBothPolicies { old: Some(old), new: Some(new) } =
+            self.stored.map(|stored| expand_with_twins(stored, manifests))
         else {
             return vec![self];
         };
         let mut workloads = Vec::with_capacity(new.components.len());
         for (old, new) in old.components.into_iter().zip(new.components) {
-            workloads.push(Self { object: self.object.clone(), stored: Change { old: old.object, new: new.object } });
+            workloads.push(Self {
+                object: self.object.clone(),
+                stored: UnderBothPolicies { old: old.object, new: new.object },
+            });
         }
         workloads
     }
 
     /// Returns how much more memory the workload's Pods request under the proposed policy.
-    pub(super) fn added_memory(&self, inventory: &dyn Inventory) -> Memory {
-        sum_added_memory(&self.stored.map(|stored| PodGroup::from_workload(stored, inventory)), &QuotaScopes::default())
+    pub(super) fn memory_requests_added_by_new_policy(&self, inventory: &dyn Inventory) -> RequestedMemory {
+        subtract_old_from_new_requests(
+            &self.stored.map(|stored| PodGroup::from_workload(stored, inventory)),
+            &QuotaScopes::default(),
+        )
     }
 
     /// Returns true if the Pods request less under the proposed policy. That happens when the webhook reverts a raised
     /// request that does not fit.
-    pub(crate) fn is_lowered(&self, inventory: &dyn Inventory) -> bool {
-        self.added_memory(inventory).bytes < 0
+    pub(crate) fn does_new_policy_lower_requests(&self, inventory: &dyn Inventory) -> bool {
+        self.memory_requests_added_by_new_policy(inventory).bytes < 0
     }
 
     /// Returns one Pod's memory request under the proposed policy, if it exceeds `threshold_bytes` and the current
     /// request does not.
-    pub(crate) fn outgrown(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
+    pub(crate) fn find_pod_request_newly_above(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
         let requests = self
             .stored
             .map(|stored| PodGroup::from_workload(stored, manifests).memory_per_pod(RequestsOrLimits::Requests));
@@ -105,23 +112,23 @@ impl StoredWorkload {
 /// The Pods of one namespace: those of Redis workloads under both policies, and those of all other workloads.
 #[derive(Default)]
 struct NamespacePods<'a> {
-    redis: Vec<Change<PodGroup<'a>>>,
+    redis: Vec<UnderBothPolicies<PodGroup<'a>>>,
     others: Vec<PodGroup<'a>>,
 }
 
 impl NamespaceMemory {
     /// Computes the result for each namespace whose memory requests change, or that has a quota on memory requests.
-    pub(crate) fn measure(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
+    pub(crate) fn measure_for_each_namespace(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
         let mut namespaces = Vec::new();
-        for (namespace, pods) in pods_by_namespace(workloads, manifests) {
-            let added = pods.added(&QuotaScopes::default());
+        for (namespace, pods) in group_pods_by_namespace(workloads, manifests) {
+            let added = pods.requests_added_by_new_policy(&QuotaScopes::default());
             let mut quotas = Vec::new();
-            for quota in manifests.of_kind("ResourceQuota") {
+            for quota in manifests.objects_of_kind("ResourceQuota") {
                 if text_at(quota, "/metadata/namespace") == namespace {
-                    quotas.extend(Quota::read(quota, &pods, manifests));
+                    quotas.extend(MemoryQuota::from_resource_quota(quota, &pods, manifests));
                 }
             }
-            if added != Memory::default() || !quotas.is_empty() {
+            if added != RequestedMemory::default() || !quotas.is_empty() {
                 namespaces.push(Self { namespace, added, quotas });
             }
         }
@@ -130,7 +137,7 @@ impl NamespaceMemory {
 }
 
 /// Groups the Pods by namespace, for the namespaces that have Redis workloads.
-fn pods_by_namespace<'a>(
+fn group_pods_by_namespace<'a>(
     workloads: &'a [StoredWorkload],
     manifests: &'a ManifestSet,
 ) -> BTreeMap<String, NamespacePods<'a>> {
@@ -140,14 +147,14 @@ fn pods_by_namespace<'a>(
         let pods = workload.stored.map(|stored| PodGroup::from_workload(stored, manifests));
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
     }
-    if manifests.is_of_cluster() {
+    if manifests.is_from_cluster() {
         return namespaces;
     }
     // A quota in a manifest has no `status.used`, so its usage has to be summed from the other workloads in the
     // manifests.
     let counted =
         Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.shares_name_with_earlier_kind());
-    for object in counted.flat_map(|kind| manifests.of_kind(kind.name)) {
+    for object in counted.flat_map(|kind| manifests.objects_of_kind(kind.name)) {
         let name = ObjectRef::of(object);
         let is_child = object.pointer("/metadata/ownerReferences/0").is_some();
         if is_child || known.contains(&name) {
@@ -162,47 +169,51 @@ fn pods_by_namespace<'a>(
 
 impl NamespacePods<'_> {
     /// Returns the memory that the proposed policy adds to the requests of the Redis Pods within these quota scopes.
-    fn added(&self, scopes: &QuotaScopes) -> Memory {
-        self.redis.iter().fold(Memory::default(), |sum, pods| sum.plus(sum_added_memory(pods, scopes)))
+    fn requests_added_by_new_policy(&self, scopes: &QuotaScopes) -> RequestedMemory {
+        self.redis
+            .iter()
+            .fold(RequestedMemory::default(), |sum, pods| sum.plus(subtract_old_from_new_requests(pods, scopes)))
     }
 
     /// Returns the memory that all Pods within these quota scopes request under the current policy.
-    fn requested(&self, scopes: &QuotaScopes) -> Memory {
+    fn requests_under_old_policy(&self, scopes: &QuotaScopes) -> RequestedMemory {
         let all = self.redis.iter().map(|pods| &pods.old).chain(&self.others);
-        all.fold(Memory::default(), |sum, pods| sum.plus(Memory::requested_by(pods, scopes)))
+        all.fold(RequestedMemory::default(), |sum, pods| {
+            sum.plus(RequestedMemory::of_pods_in_quota_scopes(pods, scopes))
+        })
     }
 }
 
-impl Quota {
+impl MemoryQuota {
     /// Reads a `ResourceQuota` and computes its remainder; `None` if it does not limit memory requests.
-    fn read(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
+    fn from_resource_quota(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
         let ResourceQuota { name, scopes, bounds } = ResourceQuota::from_object(quota)?;
         let bound = bounds.into_iter().find(|bound| bound.counted == RequestsOrLimits::Requests)?;
-        if bound.used.is_none() && manifests.is_of_cluster() {
+        if bound.used.is_none() && manifests.is_from_cluster() {
             // Not all of a cluster's Pods have been read, so the usage can't be computed without the quota's status.
             return Some(Self { name, hard: bound.hard, remaining: Err(QuotaError::NotCounted) });
         }
-        let remaining = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
+        let remaining = scopes.map(|scopes| QuotaRemainder::compute(bound.hard, bound.used, &scopes, pods));
         let remaining = remaining.map_err(QuotaError::Scope);
         Some(Self { name, hard: bound.hard, remaining })
     }
 }
 
-impl Remaining {
+impl QuotaRemainder {
     /// The message that explains why a Pod without a `priorityClassName` is assumed to have no `PriorityClass`.
-    pub(crate) const ASSUMPTION: &str = "no default one is among the manifests";
+    pub(crate) const NO_DEFAULT_PRIORITY_CLASS: &str = "no default one is among the manifests";
 
     fn compute(hard_bytes: u64, used_bytes: Option<u64>, scopes: &QuotaScopes, pods: &NamespacePods) -> Self {
         let used_now = match used_bytes {
             // The quota's `status.used` already includes the DaemonSet Pods of all nodes.
-            Some(used_bytes) => Memory { bytes: to_signed(used_bytes), each_node: 0 },
-            None => pods.requested(scopes),
+            Some(used_bytes) => RequestedMemory { bytes: saturate_to_i64(used_bytes), each_node: 0 },
+            None => pods.requests_under_old_policy(scopes),
         };
-        let after = used_now.plus(pods.added(scopes));
+        let after = used_now.plus(pods.requests_added_by_new_policy(scopes));
         let others = pods.others.iter().filter(|_| used_bytes.is_none());
         let mut counted = pods.redis.iter().map(|pods| &pods.old).chain(others);
         Self {
-            bytes: to_signed(hard_bytes).saturating_sub(after.bytes),
+            bytes: saturate_to_i64(hard_bytes).saturating_sub(after.bytes),
             each_node: after.each_node,
             scopes: scopes.format_each_scope(),
             assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_priority_class(pods)),
@@ -210,13 +221,13 @@ impl Remaining {
     }
 }
 
-impl Memory {
+impl RequestedMemory {
     /// Returns the memory that these Pods request; zero if they are outside the quota scopes.
-    fn requested_by(pods: &PodGroup, scopes: &QuotaScopes) -> Self {
+    fn of_pods_in_quota_scopes(pods: &PodGroup, scopes: &QuotaScopes) -> Self {
         if !scopes.match_pods(pods) {
             return Self::default();
         }
-        let bytes = to_signed(pods.memory_per_pod(RequestsOrLimits::Requests).saturating_mul(pods.pod_count));
+        let bytes = saturate_to_i64(pods.memory_per_pod(RequestsOrLimits::Requests).saturating_mul(pods.pod_count));
         Self { bytes, each_node: if pods.is_one_per_node { bytes } else { 0 } }
     }
 
@@ -230,12 +241,12 @@ impl Memory {
 
 /// Returns the memory that the proposed policy adds to these Pods' requests. The policy may also move the Pods into a
 /// quota's scopes, and then their whole request is added.
-fn sum_added_memory(pods: &Change<PodGroup>, scopes: &QuotaScopes) -> Memory {
-    let old = Memory::requested_by(&pods.old, scopes);
-    Memory::requested_by(&pods.new, scopes)
-        .plus(Memory { bytes: old.bytes.saturating_neg(), each_node: old.each_node.saturating_neg() })
+fn subtract_old_from_new_requests(pods: &UnderBothPolicies<PodGroup>, scopes: &QuotaScopes) -> RequestedMemory {
+    let old = RequestedMemory::of_pods_in_quota_scopes(&pods.old, scopes);
+    RequestedMemory::of_pods_in_quota_scopes(&pods.new, scopes)
+        .plus(RequestedMemory { bytes: old.bytes.saturating_neg(), each_node: old.each_node.saturating_neg() })
 }
 
-fn to_signed(bytes: u64) -> i64 {
+fn saturate_to_i64(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }

@@ -15,25 +15,25 @@ mod side_effects;
 mod summary;
 mod workload;
 
-pub(crate) use self::change::Change;
-pub(crate) use self::creation::measure_creation;
-pub(crate) use self::memory::{NamespaceMemory, Quota, Remaining, StoredWorkload};
+pub(crate) use self::change::UnderBothPolicies;
+pub(crate) use self::creation::measure_memory_requests_added_at_creation;
+pub(crate) use self::memory::{MemoryQuota, NamespaceMemory, QuotaRemainder, StoredWorkload};
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::{Creation, Rollout, next_rollouts, simulate_creation};
+pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, simulate_creation, simulate_next_rollouts};
 pub(crate) use self::side_effects::SideEffects;
-pub(crate) use self::summary::{RuleChanges, Summary};
+pub(crate) use self::summary::{ImpactSummary, RuleChanges};
 pub(crate) use self::workload::WorkloadImpact;
 
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 
 /// The effects of replacing the current policy with another policy.
 #[derive(Debug)]
-pub(crate) struct Impact {
+pub(crate) struct PolicyImpact {
     /// The names of the old and the new policy.
-    pub(crate) policies: Change<String>,
+    pub(crate) policies: UnderBothPolicies<String>,
     /// The number of Kubernetes objects that were read.
-    pub(crate) objects: usize,
+    pub(crate) object_count: usize,
     /// The part of the cluster that was read; `None` if the objects came from manifest files.
     pub(crate) scope: Option<ReadScope>,
     pub(crate) workloads: Vec<WorkloadImpact>,
@@ -48,21 +48,24 @@ pub(crate) struct ReadScope {
     pub(crate) namespace: Option<String>,
 }
 
-impl Impact {
+impl PolicyImpact {
     /// Simulates the admission of all workloads under the old and the new policy.
-    pub(crate) fn measure(
-        policies: &Change<NamedPolicies>,
+    pub(crate) fn compare_policies(
+        policies: &UnderBothPolicies<NamedPolicies>,
         workloads: &[ManifestWorkload],
         manifests: &ManifestSet,
     ) -> Self {
-        let workloads = map_in_parallel(workloads, |workload| WorkloadImpact::measure(policies, workload));
-        let stored: Vec<StoredWorkload> =
-            workloads.iter().flat_map(|workload| workload.stored().into_workloads(manifests)).collect();
+        let workloads =
+            map_in_parallel(workloads, |workload| WorkloadImpact::simulate_under_both_policies(policies, workload));
+        let stored: Vec<StoredWorkload> = workloads
+            .iter()
+            .flat_map(|workload| workload.stored_after_rollout().expand_into_components(manifests))
+            .collect();
         Self {
             policies: policies.map(|policies| policies.name.clone()),
-            objects: manifests.objects,
+            object_count: manifests.object_count,
             scope: None,
-            namespaces: NamespaceMemory::measure(&stored, manifests),
+            namespaces: NamespaceMemory::measure_for_each_namespace(&stored, manifests),
             workloads,
         }
     }

@@ -19,7 +19,7 @@ pub(crate) struct NamespaceMode {
 
 impl NamespaceMode {
     /// Returns the effective mode and the denied workloads of each namespace in `denied_by_namespace`.
-    pub(crate) fn list(
+    pub(crate) fn list_for_namespaces(
         policies: &Policies,
         installed: Option<&InstalledWebhookSettings>,
         denied_by_namespace: BTreeMap<String, BTreeSet<ObjectRef>>,

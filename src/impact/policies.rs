@@ -21,19 +21,19 @@ pub(crate) struct NamedPolicies {
 
 impl NamedPolicies {
     /// Gives the policies the labels of the Namespace objects in `manifests`.
-    pub(crate) fn with_namespaces_of(self, manifests: &ManifestSet) -> Self {
-        let policies = self.policies.map(|policies| policies.with_namespaces(manifests.namespaces()));
+    pub(crate) fn with_namespace_labels_from(self, manifests: &ManifestSet) -> Self {
+        let policies = self.policies.map(|policies| policies.with_namespaces(manifests.labels_by_namespace()));
         Self { name: self.name, policies }
     }
 
     /// Simulates the admission of `object`: an update if `old_object` is given, and otherwise a create.
-    pub(crate) fn simulate(
+    pub(crate) fn simulate_create_or_update(
         &self,
         workload: &ManifestWorkload,
         object: &Arc<Value>,
         old_object: Option<&Arc<Value>>,
     ) -> Outcome {
-        let surroundings = workload.manifests();
+        let surroundings = workload.inventory_without_operator_objects();
         let namespace = &workload.name().namespace;
         match self.policies.as_ref().filter(|policies| {
             WebhookNamespaceSelectors::default().explain_namespace_exclusion(policies, namespace).is_none()
@@ -47,7 +47,7 @@ impl NamedPolicies {
     }
 
     /// Returns the name of the policy that applies to `workload`.
-    pub(crate) fn policy_for(&self, workload: &ManifestWorkload) -> String {
+    pub(crate) fn policy_name_for(&self, workload: &ManifestWorkload) -> String {
         let Some(policies) = &self.policies else { return NO_POLICY.to_owned() };
         policies.of(&Target::workload(&workload.workload, workload.object())).name.clone()
     }

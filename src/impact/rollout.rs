@@ -12,27 +12,27 @@ use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 
 /// The predicted result of a workload's next rollout.
-pub(crate) struct Rollout {
+pub(crate) struct SimulatedRollout {
     /// The outcome of admission. The stored workload in it keeps only the fields that are needed to count its Pods.
     pub(crate) outcome: Outcome,
     /// The further rules that the rollout would fix if the workload had the annotation `plimsoll.dev/adopt`.
-    pub(crate) adoptable: Vec<String>,
+    pub(crate) rules_fixable_by_adoption: Vec<String>,
     pub(crate) side_effects: SideEffects,
 }
 
 /// Simulates the next rollout of each stored workload. An entry is `None` for a bare Pod, and for all components of a
 /// resource but the first.
-pub(crate) fn next_rollouts(
+pub(crate) fn simulate_next_rollouts(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workloads: &[ManifestWorkload],
-) -> Vec<Option<Rollout>> {
-    map_in_parallel(workloads, |workload| next_rollout(policies, reach, workload))
+) -> Vec<Option<SimulatedRollout>> {
+    map_in_parallel(workloads, |workload| simulate_next_rollout(policies, reach, workload))
 }
 
 /// The rules that would deny or patch a workload if it were created anew.
 #[derive(Debug)]
-pub(crate) struct Creation {
+pub(crate) struct CreationOutcome {
     pub(crate) denied: BTreeSet<String>,
     pub(crate) patched: BTreeSet<String>,
 }
@@ -43,35 +43,46 @@ pub(crate) fn simulate_creation(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
-) -> Option<Creation> {
-    if !workload.is_first() || reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
+) -> Option<CreationOutcome> {
+    if !workload.is_plain_or_first_component()
+        || reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some()
+    {
         return None;
     }
-    let namespace = FreshNamespace::new(workload.manifests(), workload.resource());
-    let Outcome { denied, patched, .. } = Simulation::without_warnings(policies, &namespace, list_references(workload))
-        .simulate_request(workload.resource(), None);
-    Some(Creation { denied, patched })
+    let namespace = FreshNamespace::new(workload.inventory_without_operator_objects(), workload.written_object());
+    let Outcome { denied, patched, .. } =
+        Simulation::without_warnings(policies, &namespace, list_workload_lookups(workload))
+            .simulate_request(workload.written_object(), None);
+    Some(CreationOutcome { denied, patched })
 }
 
-fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
+fn list_workload_lookups<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
     if workload.component().is_some() { &[] } else { &workload.workload.references }
 }
 
-fn next_rollout(
+fn simulate_next_rollout(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
-) -> Option<Rollout> {
-    if !workload.is_first() {
+) -> Option<SimulatedRollout> {
+    if !workload.is_plain_or_first_component() {
         return None;
     }
-    let stored = workload.resource();
+    let stored = workload.written_object();
     let restarted = Arc::new(with_pod_restart_change(stored)?);
     if reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
-        return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
+        return Some(SimulatedRollout {
+            outcome,
+            rules_fixable_by_adoption: Vec::new(),
+            side_effects: SideEffects::default(),
+        });
     }
-    let simulation = Simulation::without_warnings(policies, workload.manifests(), list_references(workload));
+    let simulation = Simulation::without_warnings(
+        policies,
+        workload.inventory_without_operator_objects(),
+        list_workload_lookups(workload),
+    );
     let mut outcome = simulation.simulate_request(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
@@ -83,11 +94,11 @@ fn next_rollout(
             adoptable = adopted_outcome.patched.difference(&outcome.patched).cloned().collect();
         }
     }
-    let side_effects = SideEffects::between(stored, &outcome.stored);
+    let side_effects = SideEffects::from_owned_values_diff(stored, &outcome.stored);
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         strip_fields_irrelevant_to_quota(&mut counted);
         outcome.stored = Arc::new(counted);
     }
-    Some(Rollout { outcome, rules_fixable_by_adoption: adoptable, side_effects })
+    Some(SimulatedRollout { outcome, rules_fixable_by_adoption: adoptable, side_effects })
 }

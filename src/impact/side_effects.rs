@@ -21,7 +21,7 @@ pub(crate) struct SideEffects {
 }
 
 impl SideEffects {
-    pub(super) fn between(before: &Arc<Value>, after: &Arc<Value>) -> Self {
+    pub(super) fn from_owned_values_diff(before: &Arc<Value>, after: &Arc<Value>) -> Self {
         let mut effects = Self::default();
         if Kind::of(&ObjectRef::of(before)).is_some_and(Kind::is_operator_resource) {
             let kept = FieldMark::read(after).owned;

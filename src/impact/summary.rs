@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::change::Change;
+use super::change::UnderBothPolicies;
 use super::workload::WorkloadImpact;
 use crate::engine::Outcome;
 
 /// The numbers of workloads that the new policy denies, patches or warns about, unlike the old policy.
 #[derive(Debug, Default)]
-pub(crate) struct Summary {
+pub(crate) struct ImpactSummary {
     pub(crate) denied: usize,
     pub(crate) denied_at_rollout: usize,
     pub(crate) patched: usize,
@@ -23,7 +23,7 @@ pub(crate) struct Summary {
     /// policy.
     pub(crate) given_maxmemory: usize,
     /// The number of workloads that still lack a maxmemory after the next rollout under the new policy.
-    pub(crate) left_without_maxmemory: usize,
+    pub(crate) still_without_maxmemory: usize,
 }
 
 /// The rules that act on a workload only under the new policy, and the rules that act only under the old policy.
@@ -39,23 +39,23 @@ pub(crate) struct RuleChanges<'a> {
     pub(crate) unsettled: bool,
 }
 
-impl Summary {
-    pub(crate) fn count(workloads: &[WorkloadImpact]) -> Self {
+impl ImpactSummary {
+    pub(crate) fn from_workload_impacts(workloads: &[WorkloadImpact]) -> Self {
         let mut summary = Self::default();
         for workload in workloads {
-            let create = RuleChanges::between(&workload.create);
-            let rollout = workload.rollout.as_ref().map(RuleChanges::between).unwrap_or_default();
+            let create = RuleChanges::from_old_and_new_outcome(&workload.create);
+            let rollout = workload.rollout.as_ref().map(RuleChanges::from_old_and_new_outcome).unwrap_or_default();
             summary.denied += usize::from(!create.denied.is_empty());
             summary.denied_at_rollout += usize::from(!rollout.denied.is_empty());
             summary.patched += usize::from(!create.patched.is_empty());
-            summary.changed_at_rollout += usize::from(!workload.changed_paths().is_empty());
+            summary.changed_at_rollout += usize::from(!workload.list_spec_pointers_changed_at_rollout().is_empty());
             summary.warned += usize::from(!(create.warned.is_empty() && rollout.warned.is_empty()));
-            let side_effects = workload.side_effects();
+            let side_effects = workload.rollout_side_effects();
             summary.drifting += usize::from(side_effects.drifts);
             summary.losing_values += usize::from(!side_effects.lost.is_empty());
-            if let Some(Change { new, .. }) = &workload.rollout {
+            if let Some(UnderBothPolicies { new, .. }) = &workload.rollout {
                 summary.given_maxmemory += usize::from(new.has_added_directive("maxmemory"));
-                summary.left_without_maxmemory += usize::from(new.still_lacks_directive("maxmemory"));
+                summary.still_without_maxmemory += usize::from(new.still_lacks_directive("maxmemory"));
             }
         }
         summary
@@ -63,8 +63,8 @@ impl Summary {
 }
 
 impl<'a> RuleChanges<'a> {
-    pub(crate) fn between(outcomes: &'a Change<Outcome>) -> Self {
-        let Change { old, new } = outcomes;
+    pub(crate) fn from_old_and_new_outcome(outcomes: &'a UnderBothPolicies<Outcome>) -> Self {
+        let UnderBothPolicies { old, new } = outcomes;
         Self {
             denied: subtract_rules(&new.denied, &[&old.denied]),
             warned: subtract_rules(&new.warned, &[&old.warned]),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::change::Change;
+use super::change::UnderBothPolicies;
 use super::memory::StoredWorkload;
 use super::policies::NamedPolicies;
 use super::side_effects::SideEffects;
@@ -15,36 +15,40 @@ use crate::manifests::ManifestWorkload;
 pub(crate) struct WorkloadImpact {
     pub(crate) object: ObjectRef,
     /// The names of the old and the new policy that apply to the workload.
-    pub(crate) policy: Change<String>,
+    pub(crate) policy: UnderBothPolicies<String>,
     /// The outcomes of creating the workload anew.
-    pub(crate) create: Change<Outcome>,
+    pub(crate) create: UnderBothPolicies<Outcome>,
     /// The outcomes of the workload's next rollout; `None` for a bare Pod.
-    pub(crate) rollout: Option<Change<Outcome>>,
+    pub(crate) rollout: Option<UnderBothPolicies<Outcome>>,
 }
 
 impl WorkloadImpact {
-    pub(crate) fn measure(policies: &Change<NamedPolicies>, workload: &ManifestWorkload) -> Self {
-        let object = workload.resource();
-        let create = policies.map(|policies| policies.simulate(workload, object, None));
+    pub(crate) fn simulate_under_both_policies(
+        policies: &UnderBothPolicies<NamedPolicies>,
+        workload: &ManifestWorkload,
+    ) -> Self {
+        let object = workload.written_object();
+        let create = policies.map(|policies| policies.simulate_create_or_update(workload, object, None));
         // An object from a cluster is already the stored one. For a manifest, use what the old policy would have
         // stored.
         let is_stored = object.pointer("/metadata/uid").is_some();
         let stored = if is_stored { Arc::clone(object) } else { Arc::clone(&create.old.stored) };
         let restarted = with_pod_restart_change(object).map(Arc::new);
-        let rollout =
-            restarted.map(|restarted| policies.map(|policies| policies.simulate(workload, &restarted, Some(&stored))));
-        let policy = policies.map(|policies| policies.policy_for(workload));
+        let rollout = restarted.map(|restarted| {
+            policies.map(|policies| policies.simulate_create_or_update(workload, &restarted, Some(&stored)))
+        });
+        let policy = policies.map(|policies| policies.policy_name_for(workload));
         Self { object: ObjectRef::of(object), policy, create, rollout }
     }
 
     /// Returns the workload as each policy would store it after the next rollout, or after the create for a bare Pod.
-    pub(crate) fn stored(&self) -> StoredWorkload {
+    pub(crate) fn stored_after_rollout(&self) -> StoredWorkload {
         let outcomes = self.rollout.as_ref().unwrap_or(&self.create);
         StoredWorkload { object: self.object.clone(), stored: outcomes.map(|outcome| Arc::clone(&outcome.stored)) }
     }
 
     /// Lists the JSON pointers under `/spec` at which the next rollout's result differs between the two policies.
-    pub(crate) fn changed_paths(&self) -> Vec<String> {
+    pub(crate) fn list_spec_pointers_changed_at_rollout(&self) -> Vec<String> {
         let Some(rollout) = &self.rollout else { return Vec::new() };
         let mut paths = changed_paths(&rollout.old.stored, &rollout.new.stored);
         paths.retain(|path| path.starts_with("/spec/"));
@@ -53,20 +57,22 @@ impl WorkloadImpact {
     }
 
     /// Compares the owned values after the next rollout under the old and the new policy.
-    pub(crate) fn side_effects(&self) -> SideEffects {
+    pub(crate) fn rollout_side_effects(&self) -> SideEffects {
         match &self.rollout {
-            Some(Change { old, new }) if new.denied.is_empty() => SideEffects::between(&old.stored, &new.stored),
+            Some(UnderBothPolicies { old, new }) if new.denied.is_empty() => {
+                SideEffects::from_owned_values_diff(&old.stored, &new.stored)
+            }
             _ => SideEffects::default(),
         }
     }
 
     /// Formats a JSON pointer for users: it names containers by name, and drops the prefix of the Pod template.
-    pub(crate) fn readable_path(&self, json_pointer: &str) -> String {
+    pub(crate) fn format_pointer_for_display(&self, json_pointer: &str) -> String {
         let short = json_pointer.strip_prefix("/spec/template/spec/").unwrap_or(json_pointer.trim_start_matches('/'));
         let mut segments: Vec<&str> = short.split('/').collect();
         segments.retain(|segment| *segment != "-"); // In a JSON patch, `-` means the end of a list.
         if let [list, index, rest @ ..] = segments.as_slice()
-            && let Some(name) = self.element_name(list, index)
+            && let Some(name) = self.find_pod_spec_item_name(list, index)
         {
             let element = format!("{} {name}", list.trim_end_matches('s'));
             return if rest.is_empty() { element } else { format!("{} of {element}", rest.join(".")) };
@@ -75,7 +81,7 @@ impl WorkloadImpact {
     }
 
     /// Returns the name of an item in a list of the Pod spec, such as the name of a container.
-    fn element_name(&self, list_key: &str, index: &str) -> Option<&str> {
+    fn find_pod_spec_item_name(&self, list_key: &str, index: &str) -> Option<&str> {
         let object = &self.rollout.as_ref()?.new.stored;
         object.pointer(&format!("/spec/template/spec/{list_key}/{index}/name"))?.as_str()
     }

@@ -14,7 +14,7 @@ use super::kinds::Kind;
 use super::logins::{may_contain_redis_credentials, may_mount_redis_credentials};
 use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
-use crate::purpose::{ClientSigns, Purpose, SettingUse};
+use crate::purpose::{ClientEvidence, Purpose, SettingUse};
 
 /// The field of a [client summary](ClientFacts::to_summary_object) that replaces the object's `spec`.
 const SUMMARY_FIELD: &str = "plimsoll.dev/client";
@@ -52,7 +52,7 @@ pub(crate) enum ClientRole {
 pub(crate) struct HostMention {
     pub(crate) host: ServiceHost,
     pub(crate) role: ClientRole,
-    #[serde(default, skip_serializing_if = "SettingUse::is_general")]
+    #[serde(default, skip_serializing_if = "SettingUse::has_no_purpose_hint")]
     pub(crate) usage: SettingUse,
     /// True if the setting's name marks the host as used for reads, as `REDIS_READ_HOST` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -91,8 +91,8 @@ pub(crate) struct ClientFacts {
     /// The names of the ConfigMaps that the client reads.
     pub(crate) config_maps: Vec<String>,
     /// The evidence of the purpose (cache, queue or store) for which the client uses Redis.
-    #[serde(default, skip_serializing_if = "ClientSigns::is_empty")]
-    pub(crate) signs: ClientSigns,
+    #[serde(default, skip_serializing_if = "ClientEvidence::is_empty")]
+    pub(crate) signs: ClientEvidence,
     /// The Pod labels, Services and upstream hosts of the client, if it is a proxy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) proxy: Option<Box<Proxy>>,
@@ -179,14 +179,16 @@ impl ClientFacts {
         ];
         let namespace = namespaces.into_iter().find(|namespace| !namespace.is_empty()).unwrap_or_default();
         let mut client = Self::default();
-        client.signs.read_chart(text_at(spec, "/chartRef/name"));
+        client.signs.add_evidence_from_chart_name(text_at(spec, "/chartRef/name"));
         client.scan_helm_values(
             "",
             spec,
             &SettingContext { role: ClientRole::Application, namespace, config_map: None },
         );
         let Self { mentions, signs, .. } = &mut client;
-        mentions.retain(|mention| signs.sign_for(&mention.usage).is_some_and(|sign| sign.purpose != Purpose::Cache));
+        mentions.retain(|mention| {
+            signs.strictest_evidence_for_setting(&mention.usage).is_some_and(|sign| sign.purpose != Purpose::Cache)
+        });
         client
     }
 
@@ -211,9 +213,9 @@ impl ClientFacts {
                 }
             }
             Value::String(scalar) => match path.rsplit('.').next() {
-                Some("chart") => self.signs.read_chart(scalar),
+                Some("chart") => self.signs.add_evidence_from_chart_name(scalar),
                 Some("image" | "repository") => {
-                    self.signs.read_container(scalar, "");
+                    self.signs.try_add_evidence_from_container(scalar, "");
                 }
                 _ => self.scan_setting_line(&format!("{path}={scalar}"), origin, &Pointer::root(), None),
             },
@@ -243,7 +245,10 @@ impl ClientFacts {
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
                 let is_known_application = field == "containers"
-                    && client.signs.read_container(text_at(container, "/image"), &lowercase_command_line(container));
+                    && client.signs.try_add_evidence_from_container(
+                        text_at(container, "/image"),
+                        &lowercase_command_line(container),
+                    );
                 let role = match guess_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
@@ -329,7 +334,7 @@ impl ClientFacts {
         if let Some(proxy) = &mut self.proxy {
             proxy.add_upstreams_from_line(text, origin.namespace);
         }
-        let usage = self.signs.read_setting(&lower);
+        let usage = self.signs.add_and_classify_setting(&lower);
         let (key, value) = lower.split_once(['=', ':']).unwrap_or_default();
         self.names_master |= lower.contains("mymaster") || MASTER_NAME_WORDS.iter().any(|word| key.contains(word));
         if key.trim_end_matches(['"', ' ']).ends_with("port")

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::clients::{ClientRole, NamedClient};
 use super::hosts::ServiceHost;
 use super::object::ObjectRef;
-use crate::purpose::{KnownPurpose, Purpose, Sign};
+use crate::purpose::{KnownPurpose, Purpose, PurposeEvidence};
 
 /// A client that uses Redis as a queue or a store through a proxy. Use as a cache is no evidence here, since the proxy
 /// may have several servers.
@@ -16,7 +16,7 @@ pub(crate) struct ProxiedClient {
     pub(crate) name: ObjectRef,
     /// The proxy workload that the client connects to.
     pub(crate) proxy: ObjectRef,
-    pub(crate) sign: Sign,
+    pub(crate) sign: PurposeEvidence,
 }
 
 /// A Service that leads to the Redis server, directly or through a proxy.
@@ -29,7 +29,7 @@ struct RouteToServer {
 
 impl ProxiedClient {
     pub(crate) fn to_known_purpose(&self) -> KnownPurpose {
-        self.sign.to_purpose(&format!("{}, through {}", self.name, self.proxy))
+        self.sign.to_inferred_purpose(&format!("{}, through {}", self.name, self.proxy))
     }
 }
 
@@ -81,7 +81,7 @@ impl RouteToServer {
         for mention in &named_client.client.mentions {
             if self.matches_host(&mention.host) && matches!(mention.role, ClientRole::Application | ClientRole::Gateway)
             {
-                signs.extend(named_client.client.signs.sign_for(&mention.usage));
+                signs.extend(named_client.client.signs.strictest_evidence_for_setting(&mention.usage));
             }
         }
         signs.retain(|sign| sign.purpose != Purpose::Cache);

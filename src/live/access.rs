@@ -8,11 +8,11 @@ use rustls::ClientConfig;
 
 /// A password. The type has no `Display`, and its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Password(String);
+pub(crate) struct RedisPassword(String);
 
-impl Password {
+impl RedisPassword {
     /// Takes the first line of a file as the password, since editors add a final line break that is not part of it.
-    pub(crate) fn of_file(contents: &str) -> Self {
+    pub(crate) fn from_file_contents(contents: &str) -> Self {
         Self(contents.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
     }
 
@@ -21,13 +21,13 @@ impl Password {
     }
 }
 
-impl From<String> for Password {
+impl From<String> for RedisPassword {
     fn from(text: String) -> Self {
         Self(text)
     }
 }
 
-impl fmt::Debug for Password {
+impl fmt::Debug for RedisPassword {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("(redacted)")
     }
@@ -35,26 +35,26 @@ impl fmt::Debug for Password {
 
 /// A user and its password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Login {
+pub(crate) struct RedisLogin {
     /// The ACL user; `None` for the user `default`.
     pub(crate) user: Option<String>,
-    pub(crate) password: Option<Password>,
+    pub(crate) password: Option<RedisPassword>,
 }
 
 /// The settings that all connections of a run share.
 #[derive(Debug, Clone)]
-pub(crate) struct Access {
+pub(crate) struct ConnectionSettings {
     /// The TLS configurations; `None` for connections without TLS.
-    pub(crate) tls: Option<TlsAccess>,
+    pub(crate) tls: Option<TlsClientConfigs>,
     /// The time limit for connecting to one server and reading its replies; `None` for no limit.
     pub(crate) timeout: Option<Duration>,
 }
 
 /// The TLS client configurations for direct connections to an address, and for port-forwards.
 #[derive(Debug, Clone)]
-pub(crate) struct TlsAccess {
+pub(crate) struct TlsClientConfigs {
     /// The configuration that verifies both the CA and the host name of the server's certificate.
-    pub(super) named: Arc<ClientConfig>,
+    pub(super) for_addresses: Arc<ClientConfig>,
     /// The configuration that verifies only the CA, since the API server already identifies the Pod.
-    pub(super) forwarded: Arc<ClientConfig>,
+    pub(super) for_port_forwards: Arc<ClientConfig>,
 }

@@ -42,13 +42,14 @@ impl ServerAddress {
     ///
     /// # Errors
     /// Fails if no workload has the given name, or if several have it.
-    pub(crate) fn assign(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
+    pub(crate) fn add_to_matching_query(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
         let Some(name) = &self.workload else { return Ok(()) };
-        let is_resource = |query: &WorkloadQuery| query.is_first && is_named(&query.shape.resource, name);
+        let is_resource =
+            |query: &WorkloadQuery| query.is_first_component && matches_qualified_name(&query.shape.resource, name);
         let by_resource = queries.iter().any(is_resource);
         let mut matching = queries
             .iter_mut()
-            .filter(|query| if by_resource { is_resource(query) } else { is_named(&query.object, name) });
+            .filter(|query| if by_resource { is_resource(query) } else { matches_qualified_name(&query.object, name) });
         match (matching.next(), matching.next()) {
             (Some(query), None) => {
                 query.addresses.push(self.address.clone());
@@ -60,7 +61,7 @@ impl ServerAddress {
     }
 }
 
-fn is_named(object: &ObjectRef, qualified_name: &str) -> bool {
+fn matches_qualified_name(object: &ObjectRef, qualified_name: &str) -> bool {
     let mut parts = qualified_name.rsplit('/');
     parts.next() == Some(&object.name)
         && parts.next().is_none_or(|namespace| namespace == object.namespace)

@@ -1,15 +1,15 @@
 //! The complete list of commands that a query can send to a running server. A session accepts only a
 //! [`ReadOnlyCommand`], never free text.
 
-use super::access::Password;
+use super::access::RedisPassword;
 
 /// A Redis command that changes nothing on the server.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Command<'a> {
+pub(super) enum ReadOnlyCommand<'a> {
     /// `AUTH`. Without a `user`, the command logs in as the user `default`.
     Auth {
         user: Option<&'a str>,
-        password: &'a Password,
+        password: &'a RedisPassword,
     },
     Info,
     /// `CONFIG GET` with a directive's name or a pattern. Directives that contain passwords are never requested.
@@ -22,7 +22,7 @@ pub(super) enum Command<'a> {
     SentinelCkquorum(&'a str),
 }
 
-impl Command<'_> {
+impl ReadOnlyCommand<'_> {
     /// Returns the command's name, as it appears in `rename-command` and in messages.
     pub(super) fn name(&self) -> &'static str {
         match self {
@@ -38,7 +38,7 @@ impl Command<'_> {
     }
 
     /// Encodes the command in RESP, as an array of bulk strings.
-    pub(super) fn to_bytes(self) -> Vec<u8> {
+    pub(super) fn to_resp_bytes(self) -> Vec<u8> {
         let mut arguments: Vec<&[u8]> = self.name().split(' ').map(str::as_bytes).collect();
         match &self {
             Self::Auth { user, password } => {
@@ -66,18 +66,18 @@ mod tests {
     /// changes nothing.
     #[test]
     fn encodes_each_allowed_command_and_hides_the_password() {
-        let password = Password::from("secret".to_owned());
+        let password = RedisPassword::from("secret".to_owned());
         let all = [
-            Command::Auth { user: Some("auditor"), password: &password },
-            Command::Info,
-            Command::ConfigGet("maxmemory"),
-            Command::LatencyLatest,
-            Command::ClusterInfo,
-            Command::ClusterShards,
-            Command::SentinelMasters,
-            Command::SentinelCkquorum("mymaster"),
+            ReadOnlyCommand::Auth { user: Some("auditor"), password: &password },
+            ReadOnlyCommand::Info,
+            ReadOnlyCommand::ConfigGet("maxmemory"),
+            ReadOnlyCommand::LatencyLatest,
+            ReadOnlyCommand::ClusterInfo,
+            ReadOnlyCommand::ClusterShards,
+            ReadOnlyCommand::SentinelMasters,
+            ReadOnlyCommand::SentinelCkquorum("mymaster"),
         ];
-        let sent: Vec<String> = all.iter().map(|command| String::from_utf8(command.to_bytes()).unwrap()).collect();
+        let sent: Vec<String> = all.iter().map(|command| String::from_utf8(command.to_resp_bytes()).unwrap()).collect();
         let words: Vec<Vec<&str>> = sent.iter().map(|sent| sent.split("\r\n").skip(2).step_by(2).collect()).collect();
         assert_eq!(
             words,

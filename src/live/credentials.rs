@@ -7,35 +7,35 @@ use std::path::Path;
 
 use serde_json::{Map, Value};
 
-use super::access::{Login, Password};
+use super::access::{RedisLogin, RedisPassword};
 use super::address::is_host_and_port;
 use super::query::WorkloadQuery;
 use crate::kubernetes::ObjectRef;
 
-const FIELDS: [&str; 7] = ["namespace", "workload", "container", "address", "user", "password", "passwordFile"];
+const ENTRY_FIELDS: [&str; 7] = ["namespace", "workload", "container", "address", "user", "password", "passwordFile"];
 
 /// A function that reads the file named by an entry's `passwordFile`.
 type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
 
 /// The logins that an audit can use for the servers that it queries.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Credentials {
-    entries: Vec<Entry>,
+pub(crate) struct ServerCredentials {
+    entries: Vec<CredentialsEntry>,
     /// The login of the servers that no entry matches.
-    default: Login,
+    default: RedisLogin,
     /// True if a server that rejects its login is retried with the password from the Secret that its Pod references.
     pub(crate) reads_secrets: bool,
 }
 
 /// A login, with the conditions that a server must meet to get it.
 #[derive(Debug, Clone)]
-struct Entry {
+struct CredentialsEntry {
     namespace: Option<String>,
     /// The workload that the entry applies to, as `NAME` or `KIND/NAME`.
     workload: Option<String>,
     container: Option<String>,
     address: Option<String>,
-    login: Login,
+    login: RedisLogin,
 }
 
 /// An error in a credentials file.
@@ -43,7 +43,7 @@ struct Entry {
 pub(crate) enum CredentialsError {
     #[error("the file is not UTF-8")]
     Encoding,
-    #[error("invalid YAML{}; put passwords in single quotes, and give each field once", describe_line(*.0))]
+    #[error("invalid YAML{}; put passwords in single quotes, and give each field once", format_line_number_suffix(*.0))]
     Syntax(Option<u64>),
     #[error("line {0} has {1} where YAML takes only spaces")]
     Blank(usize, &'static str),
@@ -56,9 +56,9 @@ pub(crate) enum CredentialsError {
 /// An error in one entry of a credentials file.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EntryError {
-    #[error("expected a mapping with the fields {}", FIELDS.join(", "))]
+    #[error("expected a mapping with the fields {}", ENTRY_FIELDS.join(", "))]
     NotMapping,
-    #[error("unknown field; the fields are {}", FIELDS.join(", "))]
+    #[error("unknown field; the fields are {}", ENTRY_FIELDS.join(", "))]
     UnknownField,
     #[error("`{0}` must be a string that is not empty; put it in single quotes")]
     NotText(&'static str),
@@ -80,12 +80,12 @@ pub(crate) enum EntryError {
     FileContent,
 }
 
-fn describe_line(line: Option<u64>) -> String {
+fn format_line_number_suffix(line: Option<u64>) -> String {
     line.map_or_else(String::new, |line| format!(" at line {line}"))
 }
 
 /// Finds a tab in a line's indentation, or a no-break space there or after the first colon.
-fn find_odd_blank(text: &str) -> Option<CredentialsError> {
+fn find_invalid_whitespace_error(text: &str) -> Option<CredentialsError> {
     for (index, line) in text.lines().enumerate() {
         let start = line.trim_start_matches([' ', '-']);
         let value = start.split_once(':').map_or("", |(_, value)| value);
@@ -99,9 +99,9 @@ fn find_odd_blank(text: &str) -> Option<CredentialsError> {
     None
 }
 
-impl Credentials {
+impl ServerCredentials {
     /// Gives all servers the same login.
-    pub(crate) fn shared(login: Login) -> Self {
+    pub(crate) fn with_same_login_for_all(login: RedisLogin) -> Self {
         Self { entries: Vec::new(), default: login, reads_secrets: false }
     }
 
@@ -109,58 +109,77 @@ impl Credentials {
     ///
     /// # Errors
     /// Fails if the file is malformed, or if a password file can't be read.
-    pub(crate) fn parse(bytes: &[u8], default_login: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
+    pub(crate) fn parse_credentials_file(
+        bytes: &[u8],
+        default_login: RedisLogin,
+        read_file: ReadFile,
+    ) -> Result<Self, CredentialsError> {
         let text = str::from_utf8(bytes).map_err(|_| CredentialsError::Encoding)?;
         // A tab or no-break space may be part of a password, so it is reported only if the file fails to parse.
-        Self::parse_text(text, default_login, read_file).map_err(|error| find_odd_blank(text).unwrap_or(error))
+        Self::parse_credentials_yaml(text, default_login, read_file)
+            .map_err(|error| find_invalid_whitespace_error(text).unwrap_or(error))
     }
 
-    fn parse_text(text: &str, default_login: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
+    fn parse_credentials_yaml(
+        text: &str,
+        default_login: RedisLogin,
+        read_file: ReadFile,
+    ) -> Result<Self, CredentialsError> {
         let file = serde_saphyr::from_str::<Value>(text);
         let file = file.map_err(|error| CredentialsError::Syntax(error.location().map(|location| location.line())))?;
         let servers = file.as_object().filter(|file| file.len() == 1).and_then(|file| file.get("servers")?.as_array());
         let mut entries = Vec::new();
         for (index, entry) in servers.ok_or(CredentialsError::Shape)?.iter().enumerate() {
-            entries.push(Entry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?);
+            entries.push(
+                CredentialsEntry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?,
+            );
         }
         Ok(Self { entries, default: default_login, reads_secrets: false })
     }
 
     /// Returns the login of the first entry that matches a server. `address` is `None` for a port-forward.
-    pub(super) fn login_for(&self, query: &WorkloadQuery, container_name: &str, address: Option<&str>) -> &Login {
-        let entry = self.entries.iter().find(|entry| entry.matches(query, container_name, address));
+    pub(super) fn login_for_container(
+        &self,
+        query: &WorkloadQuery,
+        container_name: &str,
+        address: Option<&str>,
+    ) -> &RedisLogin {
+        let entry = self.entries.iter().find(|entry| entry.matches_server(query, container_name, address));
         entry.map_or(&self.default, |entry| &entry.login)
     }
 
     /// Returns the login of a server that belongs to no workload.
-    pub(crate) fn login_at(&self, address: &str) -> &Login {
-        self.login_for(&WorkloadQuery::of_address(address), "", Some(address))
+    pub(crate) fn login_for_standalone_address(&self, address: &str) -> &RedisLogin {
+        self.login_for_container(&WorkloadQuery::for_standalone_address(address), "", Some(address))
     }
 }
 
-impl Entry {
+impl CredentialsEntry {
     fn parse(entry: &Value, read_file: ReadFile) -> Result<Self, EntryError> {
         let fields = entry.as_object().ok_or(EntryError::NotMapping)?;
-        if fields.keys().any(|key| !FIELDS.contains(&key.as_str())) {
+        if fields.keys().any(|key| !ENTRY_FIELDS.contains(&key.as_str())) {
             return Err(EntryError::UnknownField);
         }
-        let password = match (read_text(fields, "password")?, read_text(fields, "passwordFile")?) {
-            (Some(password), None) => Password::from(password),
-            (None, Some(path)) => read_password(Path::new(&path), read_file)?,
+        let password = match (
+            read_nonempty_string_field(fields, "password")?,
+            read_nonempty_string_field(fields, "passwordFile")?,
+        ) {
+            (Some(password), None) => RedisPassword::from(password),
+            (None, Some(path)) => read_password_file(Path::new(&path), read_file)?,
             _ => return Err(EntryError::Password),
         };
         let entry = Self {
-            namespace: read_name(fields, "namespace")?,
-            workload: read_name(fields, "workload")?,
-            container: read_name(fields, "container")?,
-            address: read_name(fields, "address")?,
-            login: Login { user: read_text(fields, "user")?, password: Some(password) },
+            namespace: read_field_without_wildcards(fields, "namespace")?,
+            workload: read_field_without_wildcards(fields, "workload")?,
+            container: read_field_without_wildcards(fields, "container")?,
+            address: read_field_without_wildcards(fields, "address")?,
+            login: RedisLogin { user: read_nonempty_string_field(fields, "user")?, password: Some(password) },
         };
-        entry.check()?;
+        entry.validate_selectors()?;
         Ok(entry)
     }
 
-    fn check(&self) -> Result<(), EntryError> {
+    fn validate_selectors(&self) -> Result<(), EntryError> {
         if self.namespace.is_none() && (self.workload.is_some() || self.container.is_some()) {
             return Err(EntryError::NoNamespace);
         }
@@ -177,18 +196,18 @@ impl Entry {
         Ok(())
     }
 
-    fn matches(&self, query: &WorkloadQuery, container_name: &str, address: Option<&str>) -> bool {
+    fn matches_server(&self, query: &WorkloadQuery, container_name: &str, address: Option<&str>) -> bool {
         self.namespace.as_ref().is_none_or(|namespace| *namespace == query.object.namespace)
-            && self
-                .workload
-                .as_ref()
-                .is_none_or(|name| is_named(&query.object, name) || is_named(&query.shape.resource, name))
+            && self.workload.as_ref().is_none_or(|name| {
+                matches_name_with_optional_kind(&query.object, name)
+                    || matches_name_with_optional_kind(&query.shape.resource, name)
+            })
             && self.container.as_deref().is_none_or(|name| name == container_name)
             && self.address.as_deref().is_none_or(|entry_address| Some(entry_address) == address)
     }
 }
 
-fn is_named(object: &ObjectRef, name: &str) -> bool {
+fn matches_name_with_optional_kind(object: &ObjectRef, name: &str) -> bool {
     match name.split_once('/') {
         Some((kind, name)) => kind.eq_ignore_ascii_case(&object.kind) && name == object.name,
         None => name == object.name,
@@ -196,7 +215,10 @@ fn is_named(object: &ObjectRef, name: &str) -> bool {
 }
 
 /// Reads a string field. Numbers and booleans are rejected, since YAML would change a password such as `0123`.
-fn read_text(fields: &Map<String, Value>, field_name: &'static str) -> Result<Option<String>, EntryError> {
+fn read_nonempty_string_field(
+    fields: &Map<String, Value>,
+    field_name: &'static str,
+) -> Result<Option<String>, EntryError> {
     match fields.get(field_name) {
         None => Ok(None),
         Some(Value::String(text)) if !text.is_empty() => Ok(Some(text.clone())),
@@ -204,15 +226,18 @@ fn read_text(fields: &Map<String, Value>, field_name: &'static str) -> Result<Op
     }
 }
 
-fn read_name(fields: &Map<String, Value>, field_name: &'static str) -> Result<Option<String>, EntryError> {
-    match read_text(fields, field_name)? {
+fn read_field_without_wildcards(
+    fields: &Map<String, Value>,
+    field_name: &'static str,
+) -> Result<Option<String>, EntryError> {
+    match read_nonempty_string_field(fields, field_name)? {
         Some(text) if text.contains('*') => Err(EntryError::Wildcard(field_name)),
         text => Ok(text),
     }
 }
 
-fn read_password(path: &Path, read_file: ReadFile) -> Result<Password, EntryError> {
+fn read_password_file(path: &Path, read_file: ReadFile) -> Result<RedisPassword, EntryError> {
     let bytes = read_file(path).map_err(|error| EntryError::File(error.kind()))?;
-    let password = Password::of_file(str::from_utf8(&bytes).map_err(|_| EntryError::FileContent)?);
+    let password = RedisPassword::from_file_contents(str::from_utf8(&bytes).map_err(|_| EntryError::FileContent)?);
     if password.as_bytes().is_empty() { Err(EntryError::FileContent) } else { Ok(password) }
 }

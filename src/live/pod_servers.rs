@@ -2,58 +2,66 @@
 
 use futures_util::{StreamExt as _, stream};
 
-use super::access::Login;
-use super::pods::{Restarts, RunningPod};
+use super::access::RedisLogin;
+use super::pods::{ContainerRestarts, RunningPod};
 use super::query::{ContainerQuery, WorkloadQuery};
-use super::refusal::Refusal;
-use super::route::{OpenServer, Route, ServerToAsk};
-use super::secrets::SecretKey;
-use super::survey::{AT_ONCE, Survey, keep_place};
+use super::refusal::QueryError;
+use super::route::{OpenServer, ServerQuery, ServerRoute};
+use super::secrets::PasswordKey;
+use super::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, await_with_index};
 use crate::cluster::ReadError;
 use crate::workload::{Answers, LiveServer};
 
 /// The answers of the server in one container of a Pod.
 pub(crate) struct PodServer {
     pub(crate) live: LiveServer,
-    pub(crate) refusals: Vec<Refusal>,
-    pub(crate) restarts: Restarts,
-    pub(crate) contact: Contact,
+    pub(crate) errors: Vec<QueryError>,
+    pub(crate) restarts: ContainerRestarts,
+    pub(crate) endpoint: PodEndpoint,
 }
 
 /// The Pod, port and login that are needed to connect to one server.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Contact {
+pub(crate) struct PodEndpoint {
     namespace: String,
     pod: String,
     port: u16,
-    login: Login,
-    secrets: Option<Vec<SecretKey>>,
+    login: RedisLogin,
+    secrets: Option<Vec<PasswordKey>>,
 }
 
-impl Contact {
-    fn to_ask<'a>(&'a self, directives: &'a [String]) -> ServerToAsk<'a> {
-        let route = Route::Pod { namespace: self.namespace.clone(), name: self.pod.clone(), port: self.port };
-        ServerToAsk { route, login: &self.login, secrets: self.secrets.as_deref(), directives }
+impl PodEndpoint {
+    fn to_server_query<'a>(&'a self, directives: &'a [String]) -> ServerQuery<'a> {
+        let route = ServerRoute::Pod { namespace: self.namespace.clone(), name: self.pod.clone(), port: self.port };
+        ServerQuery { route, login: &self.login, secrets: self.secrets.as_deref(), directives }
     }
 }
 
-impl Survey {
+impl ServerSurvey {
     /// Queries the running Pods, and returns the servers of each query in the same order.
     ///
     /// # Errors
     /// Fails if the Pods can't be listed.
-    pub(crate) async fn ask_pods(&self, queries: &[WorkloadQuery]) -> Result<Vec<Vec<PodServer>>, ReadError> {
-        let pods = self.list_pods(queries).await?;
+    pub(crate) async fn query_servers_in_running_pods(
+        &self,
+        queries: &[WorkloadQuery],
+    ) -> Result<Vec<Vec<PodServer>>, ReadError> {
+        let pods = self.list_running_pods(queries).await?;
         let mut pending_queries = Vec::new();
         for (index, query) in queries.iter().enumerate() {
-            for pod in pods.of(index) {
+            for pod in pods.pods_for_query(index) {
                 for container in &query.containers {
-                    pending_queries.push(async move { (index, self.ask_pod(query, pod, container).await) });
+                    pending_queries
+                        .push(async move { (index, self.query_server_in_container(query, pod, container).await) });
                 }
             }
         }
-        let mut answers: Vec<_> =
-            stream::iter(pending_queries).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
+        let mut answers: Vec<_> = stream::iter(pending_queries)
+            .enumerate()
+            .map(await_with_index)
+            .buffer_unordered(MAX_CONCURRENT_QUERIES)
+            .collect()
+            .await;
         answers.sort_by_key(|(position, _)| *position);
         let mut servers: Vec<Vec<PodServer>> = queries.iter().map(|_| Vec::new()).collect();
         for (_, (index, server)) in answers {
@@ -68,26 +76,31 @@ impl Survey {
     ///
     /// # Errors
     /// Fails if the connection, the login or `INFO` fails.
-    pub(crate) async fn open(&self, endpoint: &Contact) -> Result<OpenServer, Refusal> {
-        self.asker.open(&endpoint.to_ask(&[])).await
+    pub(crate) async fn open_authenticated_connection(&self, endpoint: &PodEndpoint) -> Result<OpenServer, QueryError> {
+        self.querier.connect_with_secret_fallback(&endpoint.to_server_query(&[])).await
     }
 
-    async fn ask_pod(&self, query: &WorkloadQuery, pod: &RunningPod, container: &ContainerQuery) -> PodServer {
-        let contact = Contact {
+    async fn query_server_in_container(
+        &self,
+        query: &WorkloadQuery,
+        pod: &RunningPod,
+        container: &ContainerQuery,
+    ) -> PodServer {
+        let contact = PodEndpoint {
             namespace: pod.name.namespace.clone(),
             pod: pod.name.name.clone(),
-            port: self.port_of(container),
-            login: self.credentials.login_for(query, &container.name, None).clone(),
-            secrets: self.secrets_of(pod, container).map(<[SecretKey]>::to_vec),
+            port: self.select_tls_or_plain_port(container),
+            login: self.credentials.login_for_container(query, &container.name, None).clone(),
+            secrets: self.secret_keys_if_allowed(pod, container).map(<[PasswordKey]>::to_vec),
         };
-        let restarts = pod.restarts(&container.name);
+        let restarts = pod.container_restarts(&container.name);
         let (answers, refusals) = if restarts.is_down {
-            (Answers::default(), vec![Refusal::Unreachable("its container is not running".to_owned())])
+            (Answers::default(), vec![QueryError::Unreachable("its container is not running".to_owned())])
         } else {
-            self.asker.ask(&contact.to_ask(&container.directives)).await
+            self.querier.query_answers_and_errors(&contact.to_server_query(&container.directives)).await
         };
-        let (name, limit_bytes) = (pod.name.name.clone(), pod.limit(&container.name));
+        let (name, limit_bytes) = (pod.name.name.clone(), pod.memory_limit_bytes(&container.name));
         let live = LiveServer { name, container: container.name.clone(), limit_bytes, answers };
-        PodServer { live, refusals, restarts, contact }
+        PodServer { live, errors: refusals, restarts, endpoint: contact }
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::query::WorkloadQuery;
-use super::secrets::{OwnLogin, SecretKey, find_password_keys};
+use super::secrets::{ContainerLogin, PasswordKey, list_candidate_password_secret_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
-use crate::diagnosis::MemberPod;
+use crate::diagnosis::InstancePod;
 use crate::kubernetes::{
     Kind, ObjectRef, Quantity, array_at, find_controller_owner, list_possible_owning_workloads, scalar_to_string,
     text_at,
@@ -18,16 +18,16 @@ pub(super) struct RunningPod {
     pub(super) name: ObjectRef,
     /// The memory limit of each container in bytes, by container name.
     limits: BTreeMap<String, u64>,
-    restarts: BTreeMap<String, Restarts>,
+    container_restarts: BTreeMap<String, ContainerRestarts>,
     /// The Secret keys that may contain the password of each server and Sentinel, by container name.
-    password_keys: BTreeMap<String, Vec<SecretKey>>,
-    own_logins: BTreeMap<String, OwnLogin>,
-    pub(super) member: MemberPod,
+    candidate_password_secret_keys: BTreeMap<String, Vec<PasswordKey>>,
+    own_logins: BTreeMap<String, ContainerLogin>,
+    pub(super) member: InstancePod,
 }
 
 /// The restarts of a container.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Restarts {
+pub(crate) struct ContainerRestarts {
     pub(crate) count: u64,
     /// True if the container is terminated or waiting to start.
     pub(crate) is_down: bool,
@@ -44,33 +44,38 @@ impl RunningPods {
     ///
     /// # Errors
     /// Fails if the Pods can't be listed.
-    pub(super) async fn list(reader: &ClusterReader, queries: &[WorkloadQuery]) -> Result<Self, ReadError> {
-        let names = index_names(queries);
+    pub(super) async fn list_from_cluster(
+        reader: &ClusterReader,
+        queries: &[WorkloadQuery],
+    ) -> Result<Self, ReadError> {
+        let names = map_workloads_to_query_indexes(queries);
         let mut pods = Self::default();
         let Some(kind) = Kind::find("", "Pod").filter(|_| !names.is_empty()) else { return Ok(pods) };
         let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
-        for (index, pod) in
-            reader.list(kind, &scope, |item| read_running(&item_of_list(kind, item)?, &names, queries)).await?
+        for (index, pod) in reader
+            .list(kind, &scope, |item| read_running_pod_with_query_index(&item_of_list(kind, item)?, &names, queries))
+            .await?
         {
             pods.0.entry(index).or_default().push(pod);
         }
         Ok(pods)
     }
 
-    pub(super) fn of_saved(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
-        let (names, mut pods) = (index_names(queries), Self::default());
-        for (index, pod) in dumped_pods.iter().filter_map(|pod| read_running(pod, &names, queries)) {
+    pub(super) fn from_dumped_pods(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
+        let (names, mut pods) = (map_workloads_to_query_indexes(queries), Self::default());
+        for (index, pod) in dumped_pods.iter().filter_map(|pod| read_running_pod_with_query_index(pod, &names, queries))
+        {
             pods.0.entry(index).or_default().push(pod);
         }
         pods
     }
 
-    pub(super) fn of(&self, query_index: usize) -> &[RunningPod] {
+    pub(super) fn pods_for_query(&self, query_index: usize) -> &[RunningPod] {
         self.0.get(&query_index).map(Vec::as_slice).unwrap_or_default()
     }
 }
 
-fn index_names(queries: &[WorkloadQuery]) -> BTreeMap<ObjectRef, usize> {
+fn map_workloads_to_query_indexes(queries: &[WorkloadQuery]) -> BTreeMap<ObjectRef, usize> {
     let mut names = BTreeMap::new();
     for (index, query) in queries.iter().enumerate().filter(|(_, query)| !query.containers.is_empty()) {
         names.insert(query.object.clone(), index);
@@ -81,7 +86,7 @@ fn index_names(queries: &[WorkloadQuery]) -> BTreeMap<ObjectRef, usize> {
 
 /// Reads a Pod and returns it with the index of its workload's query; `None` if the Pod is not running, is terminating
 /// or belongs to no workload in `query_indexes`.
-fn read_running(
+fn read_running_pod_with_query_index(
     pod: &Value,
     query_indexes: &BTreeMap<ObjectRef, usize>,
     queries: &[WorkloadQuery],
@@ -92,11 +97,14 @@ fn read_running(
     let workloads = find_controller_owner(pod)
         .map_or_else(|| vec![ObjectRef::of(pod)], |owner| list_possible_owning_workloads(&owner));
     let index = *workloads.iter().find_map(|workload| query_indexes.get(workload))?;
-    let mut running = RunningPod::read(pod);
+    let mut running = RunningPod::from_pod_json(pod);
     for container in queries.get(index).iter().flat_map(|query| &query.containers) {
-        let keys = find_password_keys(pod, &container.name, container.is_sentinel);
-        running.password_keys.insert(container.name.clone(), keys);
-        running.own_logins.insert(container.name.clone(), OwnLogin::find(pod, &container.name, container.is_sentinel));
+        let keys = list_candidate_password_secret_keys(pod, &container.name, container.is_sentinel);
+        running.candidate_password_secret_keys.insert(container.name.clone(), keys);
+        running.own_logins.insert(
+            container.name.clone(),
+            ContainerLogin::from_container_env(pod, &container.name, container.is_sentinel),
+        );
     }
     Some((index, running))
 }
@@ -108,7 +116,7 @@ fn common_namespace<'a>(mut objects: impl Iterator<Item = &'a ObjectRef>) -> Str
 }
 
 impl RunningPod {
-    fn read(pod: &Value) -> Self {
+    fn from_pod_json(pod: &Value) -> Self {
         let mut limits = BTreeMap::new();
         // The limit in the status overrides the limit in the spec, since an in-place resize may be pending.
         for at in ["/spec/containers", "/status/containerStatuses"] {
@@ -123,9 +131,9 @@ impl RunningPod {
         for status in
             array_at(pod, "/status/containerStatuses").iter().chain(array_at(pod, "/status/initContainerStatuses"))
         {
-            restarts.insert(text_at(status, "/name").to_owned(), Restarts::from_container_status(status));
+            restarts.insert(text_at(status, "/name").to_owned(), ContainerRestarts::from_container_status(status));
         }
-        let member = MemberPod {
+        let member = InstancePod {
             object: ObjectRef::of(pod),
             ip: text_at(pod, "/status/podIP").to_owned(),
             labels: pod["metadata"]["labels"].as_object().cloned().unwrap_or_default(),
@@ -136,37 +144,37 @@ impl RunningPod {
         Self {
             name: ObjectRef::of(pod),
             limits,
-            restarts,
-            password_keys: BTreeMap::new(),
+            container_restarts: restarts,
+            candidate_password_secret_keys: BTreeMap::new(),
             own_logins: BTreeMap::new(),
             member,
         }
     }
 
-    pub(super) fn own_login(&self, container_name: &str) -> OwnLogin {
+    pub(super) fn login_inside_container(&self, container_name: &str) -> ContainerLogin {
         self.own_logins.get(container_name).cloned().unwrap_or_default()
     }
 
-    pub(super) fn restarts(&self, container_name: &str) -> Restarts {
-        self.restarts.get(container_name).copied().unwrap_or_default()
+    pub(super) fn container_restarts(&self, container_name: &str) -> ContainerRestarts {
+        self.container_restarts.get(container_name).copied().unwrap_or_default()
     }
 
-    pub(super) fn password_keys(&self, container_name: &str) -> &[SecretKey] {
-        self.password_keys.get(container_name).map(Vec::as_slice).unwrap_or_default()
+    pub(super) fn candidate_password_secret_keys(&self, container_name: &str) -> &[PasswordKey] {
+        self.candidate_password_secret_keys.get(container_name).map(Vec::as_slice).unwrap_or_default()
     }
 
-    pub(super) fn limit(&self, container_name: &str) -> Option<u64> {
+    pub(super) fn memory_limit_bytes(&self, container_name: &str) -> Option<u64> {
         self.limits.get(container_name).copied()
     }
 
     /// Returns a container's memory limit if it is the same in all Pods, since an address may lead to any of the Pods.
-    pub(super) fn common_limit(pods: &[Self], container_name: &str) -> Option<u64> {
-        let limit = pods.first()?.limit(container_name)?;
-        pods.iter().all(|pod| pod.limit(container_name) == Some(limit)).then_some(limit)
+    pub(super) fn memory_limit_if_same_in_all_pods(pods: &[Self], container_name: &str) -> Option<u64> {
+        let limit = pods.first()?.memory_limit_bytes(container_name)?;
+        pods.iter().all(|pod| pod.memory_limit_bytes(container_name) == Some(limit)).then_some(limit)
     }
 }
 
-impl Restarts {
+impl ContainerRestarts {
     fn from_container_status(status: &Value) -> Self {
         let ended = status.pointer("/state/terminated").or(status.pointer("/lastState/terminated"));
         Self {
@@ -195,7 +203,7 @@ mod tests {
             let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": !kind.is_empty()});
             let metadata = json!({"name": "a", "namespace": "shop", "ownerReferences": [owner]});
             let pod = json!({"metadata": metadata, "status": {"phase": "Running"}});
-            read_running(&item_of_list(Kind::named("po").unwrap(), &pod.to_string())?, &names, &[])
+            read_running_pod_with_query_index(&item_of_list(Kind::named("po").unwrap(), &pod.to_string())?, &names, &[])
                 .map(|(index, _)| index)
         };
         assert_eq!(of("StatefulSet", "cache"), Some(0));
@@ -211,8 +219,8 @@ mod tests {
         let limit_behind = |limits: &[&str]| {
             let pod =
                 |limit| json!({"spec": {"containers": [{"name": "a", "resources": {"limits": {"memory": limit}}}]}});
-            let pods: Vec<RunningPod> = limits.iter().map(|limit| RunningPod::read(&pod(limit))).collect();
-            RunningPod::common_limit(&pods, "a")
+            let pods: Vec<RunningPod> = limits.iter().map(|limit| RunningPod::from_pod_json(&pod(limit))).collect();
+            RunningPod::memory_limit_if_same_in_all_pods(&pods, "a")
         };
         assert_eq!(limit_behind(&["1Gi", "1024Mi"]), Some(1 << 30));
         assert_eq!(limit_behind(&["1Gi", "2Gi"]), None);
@@ -223,7 +231,10 @@ mod tests {
     fn prefers_the_limit_in_the_container_status_to_the_spec() {
         let container = |limit: &str| json!([{"name": "redis", "resources": {"limits": {"memory": limit}}}]);
         let pod = json!({"spec": {"containers": container("1Gi")}, "status": {"containerStatuses": container("2Gi")}});
-        assert_eq!(RunningPod::read(&pod).limits["redis"], 2 << 30);
-        assert_eq!(RunningPod::read(&json!({"spec": {"containers": container("1Gi")}})).limits["redis"], 1 << 30);
+        assert_eq!(RunningPod::from_pod_json(&pod).limits["redis"], 2 << 30);
+        assert_eq!(
+            RunningPod::from_pod_json(&json!({"spec": {"containers": container("1Gi")}})).limits["redis"],
+            1 << 30
+        );
     }
 }

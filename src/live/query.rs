@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::secrets::OwnLogin;
-use crate::diagnosis::{Console, Shape, Target};
+use super::secrets::ContainerLogin;
+use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
 use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment, text_at};
 use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
@@ -15,11 +15,11 @@ use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload
 #[derive(Debug, Clone)]
 pub(crate) struct WorkloadQuery {
     pub(crate) object: ObjectRef,
-    pub(crate) shape: Arc<Shape>,
+    pub(crate) shape: Arc<DeclaredSetup>,
     /// The UID of the object to which the workload's Events are attached; empty outside the continuous audit.
     pub(crate) uid: String,
     /// True for a plain workload and for the first component of an operator's resource.
-    pub(super) is_first: bool,
+    pub(super) is_first_component: bool,
     /// The Argo Rollout that references this Deployment's Pod template.
     pub(super) rollout: Option<ObjectRef>,
     /// False if the workload is scaled to zero.
@@ -56,10 +56,10 @@ pub(super) struct ContainerQuery {
 
 /// The answers of a workload's servers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Observation {
+pub(crate) struct WorkloadAnswers {
     pub(super) servers: Vec<LiveServer>,
     /// A description of the missing input of each failed query, such as a password.
-    pub(super) missing: Vec<String>,
+    pub(super) missing_inputs: Vec<String>,
 }
 
 impl WorkloadQuery {
@@ -69,9 +69,9 @@ impl WorkloadQuery {
         let scene = Scene::new(&context, workload, object, inventory);
         Self {
             object: workload.object.clone(),
-            shape: Arc::new(Shape::read(&scene, inventory)),
+            shape: Arc::new(DeclaredSetup::from_scene(&scene, inventory)),
             uid: String::new(),
-            is_first: true,
+            is_first_component: true,
             rollout: find_argo_rollout_of_deployment(object, inventory).map(ObjectRef::of),
             expects_pods: workload.replicas.value() != Some(&0),
             containers: workload.redis_containers().map(|container| ContainerQuery::new(&scene, container)).collect(),
@@ -80,13 +80,13 @@ impl WorkloadQuery {
     }
 
     /// Prepares the query of a server that belongs to no workload.
-    pub(crate) fn of_address(address: &str) -> Self {
+    pub(crate) fn for_standalone_address(address: &str) -> Self {
         let workload = Workload::of_address(address);
         Self {
-            shape: Arc::new(Shape::alone(&workload)),
+            shape: Arc::new(DeclaredSetup::from_workload_only(&workload)),
             uid: String::new(),
             object: workload.object,
-            is_first: true,
+            is_first_component: true,
             rollout: None,
             expects_pods: false,
             containers: Vec::new(),
@@ -95,20 +95,24 @@ impl WorkloadQuery {
     }
 
     /// Marks the workload as a component of an operator's resource.
-    pub(crate) fn in_resource(mut self, resource: &ObjectRef, is_first: bool) -> Self {
+    pub(crate) fn into_operator_component(mut self, resource: &ObjectRef, is_first: bool) -> Self {
         Arc::make_mut(&mut self.shape).resource = resource.clone();
-        Self { is_first, ..self }
+        Self { is_first_component: is_first, ..self }
     }
 
     /// Returns the details for running `redis-cli` against the server in `pod`; `None` if the workload has only
     /// Sentinels.
-    pub(crate) fn find_server_in(&self, pod: &ObjectRef, pod_template: &Value) -> Option<Target> {
+    pub(crate) fn build_cli_target_for_pod(&self, pod: &ObjectRef, pod_template: &Value) -> Option<ServerEndpoint> {
         let server = self.containers.iter().find(|container| !container.is_sentinel)?;
-        Some(server.target_in(pod, server.port, OwnLogin::find(pod_template, &server.name, server.is_sentinel)))
+        Some(server.build_cli_target(
+            pod,
+            server.port,
+            ContainerLogin::from_container_env(pod_template, &server.name, server.is_sentinel),
+        ))
     }
 
     /// Removes the Sentinels from the query, and makes `directive` the only directive that the servers are queried for.
-    pub(crate) fn of_servers(mut self, directive: &str) -> Self {
+    pub(crate) fn restrict_to_servers_and_directive(mut self, directive: &str) -> Self {
         self.containers.retain(|container| !container.is_sentinel);
         for container in &mut self.containers {
             container.directives = vec![directive.to_owned()];
@@ -124,7 +128,8 @@ impl ContainerQuery {
         let auth = scene.ports_and_auth(container);
         let plain = auth.port.number().or_else(|| configured_port(container, "port"));
         let tls = auth.tls_port.number().or_else(|| configured_port(container, "tls-port"));
-        let fallback = declared_port(scene.container_json(container), if is_sentinel { 26379 } else { 6379 });
+        let fallback =
+            find_redis_container_port(scene.container_json(container), if is_sentinel { 26379 } else { 6379 });
         let settings = container.config.as_ref().map(Config::settings).unwrap_or_default();
         Self {
             name: container.name.clone(),
@@ -133,17 +138,17 @@ impl ContainerQuery {
             tls_port: tls.or(plain).unwrap_or(fallback),
             directives: settings.into_keys().filter(|name| has_one_plain_value(name)).collect(),
             limit: container.memory.limit_bytes(),
-            certificate_file: configured_path(container, "tls-cert-file"),
-            key_file: configured_path(container, "tls-key-file"),
+            certificate_file: configured_absolute_path(container, "tls-cert-file"),
+            key_file: configured_absolute_path(container, "tls-key-file"),
             has_tls: tls.is_some(),
             is_portless: auth.port == Port::Closed && auth.tls_port == Port::Closed,
             directory: container.storage.as_ref().and_then(|storage| storage.directory.value()).cloned(),
-            has_users: ["aclfile", "user"].iter().any(|name| configured(container, name).is_some()),
-            client: Console::name_tool(&container.image, "cli"),
+            has_users: ["aclfile", "user"].iter().any(|name| configured_directive_value(container, name).is_some()),
+            client: ContainerCli::tool_binary_name(&container.image, "cli"),
         }
     }
 
-    pub(super) fn target_in(&self, pod: &ObjectRef, port: u16, login: OwnLogin) -> Target {
+    pub(super) fn build_cli_target(&self, pod: &ObjectRef, port: u16, login: ContainerLogin) -> ServerEndpoint {
         let mut options = Vec::new();
         if self.has_tls && port == self.tls_port {
             // `--insecure` is acceptable: the connection stays inside the Pod, and a bad certificate may be the fault.
@@ -155,7 +160,7 @@ impl ContainerQuery {
         if let Some(user) = &login.user {
             options.extend(["--user", user]);
         }
-        let console = Console {
+        let console = ContainerCli {
             pod: pod.clone(),
             container: self.name.clone(),
             program: self.client.clone(),
@@ -163,11 +168,16 @@ impl ContainerQuery {
             password: login.password,
             directory: self.directory.clone(),
         };
-        Target { port, needs_password: console.password.is_some(), console: Some(console), ..Target::default() }
+        ServerEndpoint {
+            port,
+            needs_password: console.password.is_some(),
+            console: Some(console),
+            ..ServerEndpoint::default()
+        }
     }
 }
 
-fn configured(container: &Container, directive: &str) -> Option<String> {
+fn configured_directive_value(container: &Container, directive: &str) -> Option<String> {
     match container.config.as_ref()?.directive(directive) {
         Fact::Set(setting) => Some(setting.value),
         _ => None,
@@ -175,32 +185,34 @@ fn configured(container: &Container, directive: &str) -> Option<String> {
 }
 
 fn configured_port(container: &Container, directive: &str) -> Option<u16> {
-    configured(container, directive)?.parse().ok().filter(|port| *port > 0)
+    configured_directive_value(container, directive)?.parse().ok().filter(|port| *port > 0)
 }
 
-fn configured_path(container: &Container, directive: &str) -> Option<String> {
-    configured(container, directive).filter(|path| path.starts_with('/') && !has_placeholder(path.as_bytes()))
+fn configured_absolute_path(container: &Container, directive: &str) -> Option<String> {
+    configured_directive_value(container, directive)
+        .filter(|path| path.starts_with('/') && !has_placeholder(path.as_bytes()))
 }
 
 /// Returns the `containerPort` with a Redis-like name, or else `default_port`. This is the fallback if the server's
 /// configuration can't be read.
-fn declared_port(container: &Value, default_port: u16) -> u16 {
+fn find_redis_container_port(container: &Value, default_port: u16) -> u16 {
     let names = ["redis", "tcp-redis", "valkey", "sentinel", "redis-sentinel"];
     let named = array_at(container, "/ports").iter().find(|port| names.contains(&text_at(port, "/name")));
     named.and_then(|port| u16::try_from(port.get("containerPort")?.as_u64()?).ok()).unwrap_or(default_port)
 }
 
-impl Observation {
+impl WorkloadAnswers {
     /// Adds the servers' answers and the missing inputs to the model.
-    pub(crate) fn add_to(self, workload: &mut Workload) {
+    pub(crate) fn add_to_model(self, workload: &mut Workload) {
         // Dragonfly's `INFO` uses the field names of Redis, but its allocator, snapshots and flags differ.
         let is_dragonfly = self.servers.iter().any(|server| server.answers.info.text("dragonfly_version").is_some());
         if is_dragonfly || workload.is_dragonfly() {
             let needs = Needs::thing("a Redis server: the rules on running servers do not hold for Dragonfly");
-            return workload.add_unasked(needs.because("the rules on running servers do not hold for Dragonfly"));
+            return workload
+                .add_unasked(needs.with_reason_clause("the rules on running servers do not hold for Dragonfly"));
         }
         workload.live.extend(self.servers);
-        for missing in self.missing {
+        for missing in self.missing_inputs {
             workload.add_unasked(Needs::Reported(missing.into()));
         }
     }

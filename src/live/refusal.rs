@@ -7,7 +7,7 @@ use rustls::CertificateError;
 
 /// The reason why a query of a running server failed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Refusal {
+pub(crate) enum QueryError {
     /// The server replied `NOAUTH`, and the user gave no password for it.
     NoPassword,
     /// The server replied `WRONGPASS`, or `NOAUTH` although a password was sent.
@@ -26,11 +26,11 @@ pub(crate) enum Refusal {
     /// The server has `maxclients` connections.
     OutOfConnections,
     /// The server replied `DENIED`, since protected mode accepts only loopback clients.
-    Protected,
+    ProtectedMode,
     /// The named command got any other error reply.
-    Refused(&'static str),
+    CommandFailed(&'static str),
     /// The server did not answer within this timeout.
-    Late(Duration),
+    TimedOut(Duration),
     /// Nothing listens on the port. The text may name the port.
     ConnectionRefused(String),
     /// No connection could be made. The string is the reason.
@@ -43,9 +43,9 @@ pub(crate) enum Refusal {
     NotRedis(&'static str),
 }
 
-impl Refusal {
+impl QueryError {
     /// Classifies an error reply. The reply's text is never kept, since it may repeat the arguments of `AUTH`.
-    pub(crate) fn of_error(reply_text: &str, command: &'static str, has_password: bool) -> Self {
+    pub(crate) fn from_error_reply(reply_text: &str, command: &'static str, has_password: bool) -> Self {
         let starts_with_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| reply_text.starts_with(prefix));
         match reply_text.split(' ').next().unwrap_or_default() {
             "NOAUTH" if !has_password => Self::NoPassword,
@@ -54,32 +54,32 @@ impl Refusal {
             "LOADING" => Self::Loading,
             "BUSY" if reply_text.contains("SCRIPT KILL") => Self::Busy("SCRIPT"),
             "BUSY" if reply_text.contains("FUNCTION KILL") => Self::Busy("FUNCTION"),
-            "DENIED" => Self::Protected,
+            "DENIED" => Self::ProtectedMode,
             _ if starts_with_any(&["ERR invalid password"]) => Self::WrongPassword,
             // Only the prefix is compared, since a Cluster node appends "+ cluster connections reached".
             _ if starts_with_any(&["ERR max number of clients"]) => Self::OutOfConnections,
             _ if starts_with_any(&["ERR unknown command", "ERR Unknown subcommand", "ERR unknown subcommand"]) => {
                 Self::UnknownCommand(command)
             }
-            _ => Self::Refused(command),
+            _ => Self::CommandFailed(command),
         }
     }
 
     /// Returns true if further commands would fail too.
-    pub(super) fn is_final(&self) -> bool {
-        self.command().is_none()
+    pub(super) fn affects_all_commands(&self) -> bool {
+        self.failed_command_name().is_none()
     }
 
     /// Returns the name of the failed command if the error affects only that command; `None` otherwise.
-    pub(super) fn command(&self) -> Option<&'static str> {
+    pub(super) fn failed_command_name(&self) -> Option<&'static str> {
         match self {
-            Self::NotPermitted(command) | Self::UnknownCommand(command) | Self::Refused(command) => Some(command),
+            Self::NotPermitted(command) | Self::UnknownCommand(command) | Self::CommandFailed(command) => Some(command),
             _ => None,
         }
     }
 
     /// Describes the input that a successful query needs, as a phrase that follows "requires" in a message.
-    pub(crate) fn requirement(&self, server_names: &str) -> String {
+    pub(crate) fn describe_missing_input(&self, server_names: &str) -> String {
         match self {
             Self::NoPassword => {
                 format!(
@@ -98,9 +98,11 @@ impl Refusal {
                 format!("a connection to {server_names} (the server's certificate has expired)")
             }
             Self::OutOfConnections => format!("a free connection on {server_names} (maxclients is reached)"),
-            Self::Protected => format!("a port-forward to {server_names} (protected mode refuses remote clients)"),
-            Self::Refused(command) => format!("a successful {command} on {server_names} (the reply was an error)"),
-            Self::Late(timeout) => format!("a reply from {server_names} within {timeout:?} (--live-timeout)"),
+            Self::ProtectedMode => format!("a port-forward to {server_names} (protected mode refuses remote clients)"),
+            Self::CommandFailed(command) => {
+                format!("a successful {command} on {server_names} (the reply was an error)")
+            }
+            Self::TimedOut(timeout) => format!("a reply from {server_names} within {timeout:?} (--live-timeout)"),
             Self::ConnectionRefused(reason) | Self::Unreachable(reason) => {
                 format!("a connection to {server_names} ({reason})")
             }
@@ -115,7 +117,7 @@ impl Refusal {
     }
 }
 
-impl From<io::Error> for Refusal {
+impl From<io::Error> for QueryError {
     fn from(error: io::Error) -> Self {
         use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, UnexpectedEof};
         if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
@@ -123,7 +125,7 @@ impl From<io::Error> for Refusal {
                 rustls::Error::InvalidCertificate(
                     CertificateError::Expired | CertificateError::ExpiredContext { .. },
                 ) => Self::CertificateExpired,
-                _ => Self::Unreachable(super::tls::describe_error(error)),
+                _ => Self::Unreachable(super::tls::describe_tls_handshake_error(error)),
             };
         }
         // The error kind, such as "connection refused", reads better than "(os error 111)".

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::answers::read_info;
-use super::command::Command;
-use super::refusal::Refusal;
-use super::session::Session;
+use super::answers::parse_info_reply;
+use super::command::ReadOnlyCommand;
+use super::refusal::QueryError;
+use super::session::RedisSession;
 use crate::workload::{Answers, Fields};
 
 /// The longest wait for a first sync to start. It covers the default `repl-diskless-sync-delay` of 5 seconds and the
@@ -18,49 +18,52 @@ use crate::workload::{Answers, Fields};
 pub(super) const MAX_WAIT: Duration = Duration::from_secs(8);
 /// The wait for replicas to acknowledge the offset of the first sample.
 const ACKNOWLEDGEMENT_WAIT: Duration = Duration::from_secs(5);
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The maximum number of further `INFO` samples that are taken of a sync that has received no data.
 const SYNC_SAMPLES: usize = 10;
-const SYNC_POLL: Duration = Duration::from_millis(60);
+const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(60);
 
 /// Repeats `INFO` and updates `answers` until replication looks healthy or the waiting time is over.
-pub(super) async fn confirm(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
+pub(super) async fn poll_until_replication_settles(
+    session: &mut RedisSession<'_>,
+    answers: &mut Answers,
+) -> Result<(), QueryError> {
     let began = Instant::now();
-    confirm_sync(session, answers).await?;
+    poll_while_sync_has_no_data(session, answers).await?;
     while answers.has_never_synced() && !answers.has_just_started() && began.elapsed() < MAX_WAIT {
-        sleep(POLL).await;
-        answers.info = read_info(&session.ask(Command::Info).await?);
-        confirm_sync(session, answers).await?;
+        sleep(POLL_INTERVAL).await;
+        answers.info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
+        poll_while_sync_has_no_data(session, answers).await?;
     }
-    while is_waiting_for_replica(answers) && began.elapsed() < ACKNOWLEDGEMENT_WAIT {
-        sleep(POLL).await;
-        let later = read_info(&session.ask(Command::Info).await?);
-        answers.info = with_replicas_of(&answers.info, &later);
+    while is_waiting_for_replica_acknowledgement(answers) && began.elapsed() < ACKNOWLEDGEMENT_WAIT {
+        sleep(POLL_INTERVAL).await;
+        let later = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
+        answers.info = merge_later_replica_fields(&answers.info, &later);
     }
     Ok(())
 }
 
 /// Repeats `INFO` while a sync is in progress but has received no data. A replica that its master rejects briefly
 /// reports such a sync during each attempt.
-async fn confirm_sync(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
+async fn poll_while_sync_has_no_data(session: &mut RedisSession<'_>, answers: &mut Answers) -> Result<(), QueryError> {
     for _ in 0..SYNC_SAMPLES {
         let info = &answers.info;
         if info.number("master_sync_in_progress") != Some(1) || info.number("master_sync_read_bytes") > Some(0) {
             break;
         }
-        sleep(SYNC_POLL).await;
-        answers.info = read_info(&session.ask(Command::Info).await?);
+        sleep(SYNC_POLL_INTERVAL).await;
+        answers.info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
     }
     Ok(())
 }
 
-fn is_waiting_for_replica(answers: &Answers) -> bool {
+fn is_waiting_for_replica_acknowledgement(answers: &Answers) -> bool {
     !answers.has_just_started()
         && answers.list_lagging_replicas().iter().any(|replica| !replica.has_stopped_acknowledging())
 }
 
 /// Combines the master's earlier offset with the replicas' later acknowledgements.
-fn with_replicas_of(earlier_info: &Fields, later_info: &Fields) -> Fields {
+fn merge_later_replica_fields(earlier_info: &Fields, later_info: &Fields) -> Fields {
     let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_info_field(name));
     let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_info_field(name));
     master_fields.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()

@@ -9,19 +9,19 @@ use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use super::access::{Access, Login};
-use super::answers::{Examination, ask_server, read_info};
-use super::command::Command;
-use super::refusal::Refusal;
+use super::access::{ConnectionSettings, RedisLogin};
+use super::answers::{QueryResult, parse_info_reply, query_server_state};
+use super::command::ReadOnlyCommand;
+use super::refusal::QueryError;
 use super::replication;
-use super::secrets::{SecretKey, SecretLogin, read_login};
-use super::session::{Session, Stream};
+use super::secrets::{PasswordKey, SecretLogin, read_logins_from_first_existing_key};
+use super::session::{RedisSession, ServerStream};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::workload::Answers;
 
 /// The network path to a server: a direct connection or a port-forward.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Route {
+pub(crate) enum ServerRoute {
     /// A direct TCP connection to `host:port`.
     Address(String),
     /// A port-forward through the API server to a port of a Pod.
@@ -30,46 +30,46 @@ pub(crate) enum Route {
 
 /// A server to query, with its login and the directives to read.
 #[derive(Debug, Clone)]
-pub(crate) struct ServerToAsk<'a> {
-    pub(crate) route: Route,
-    pub(crate) login: &'a Login,
+pub(crate) struct ServerQuery<'a> {
+    pub(crate) route: ServerRoute,
+    pub(crate) login: &'a RedisLogin,
     /// The Secret keys of the server's Pod, to try if the server rejects `login`; `None` if Secrets may not be read.
-    pub(crate) secrets: Option<&'a [SecretKey]>,
+    pub(crate) secrets: Option<&'a [PasswordKey]>,
     /// The directives to read with `CONFIG GET`.
     pub(crate) directives: &'a [String],
 }
 
 /// A connection that is logged in, and the `INFO` that the server has just sent over it.
 pub(crate) struct OpenServer {
-    pub(crate) stream: BufReader<Box<dyn Stream>>,
+    pub(crate) stream: BufReader<Box<dyn ServerStream>>,
     pub(crate) answers: Answers,
 }
 
 /// A client that connects to running servers and queries them.
-pub(crate) struct Asker {
-    pub(crate) access: Access,
+pub(crate) struct ServerQuerier {
+    pub(crate) settings: ConnectionSettings,
     /// The API client for port-forwards and Secrets; `None` without a cluster.
     pub(crate) cluster: Option<ClusterReader>,
 }
 
-impl Asker {
+impl ServerQuerier {
     /// Queries one server, and returns the answers together with the errors.
-    pub(crate) async fn ask(&self, query: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
-        let Examination { answers, errors: refusals, .. } = self.examine(query).await;
+    pub(crate) async fn query_answers_and_errors(&self, query: &ServerQuery<'_>) -> (Answers, Vec<QueryError>) {
+        let QueryResult { answers, errors: refusals, .. } = self.query_with_secret_fallback(query).await;
         (answers, refusals)
     }
 
-    pub(super) async fn examine(&self, query: &ServerToAsk<'_>) -> Examination {
-        let mut failed = Examination { needs_password: query.login.password.is_some(), ..Examination::default() };
-        let mut result = self.try_to_ask(query, query.login).await;
-        if query.needs_secret(result.as_ref().err()) {
+    pub(super) async fn query_with_secret_fallback(&self, query: &ServerQuery<'_>) -> QueryResult {
+        let mut failed = QueryResult { needs_password: query.login.password.is_some(), ..QueryResult::default() };
+        let mut result = self.query_with_login(query, query.login).await;
+        if query.should_retry_with_secret(result.as_ref().err()) {
             failed.needs_password = true;
-            match self.read_secret(query).await {
+            match self.read_logins_from_pod_secret(query).await {
                 Ok(secret) => {
                     failed.has_tried_own_secret = secret.is_own;
                     for login in &secret.logins {
-                        if query.needs_secret(result.as_ref().err()) {
-                            result = self.try_to_ask(query, login).await;
+                        if query.should_retry_with_secret(result.as_ref().err()) {
+                            result = self.query_with_login(query, login).await;
                         }
                     }
                 }
@@ -78,24 +78,24 @@ impl Asker {
         }
         match result {
             Ok(examination) => examination,
-            Err(error @ Refusal::OutOfConnections) => {
-                Examination { answers: Answers::for_maxclients_refusal(), refusals: vec![error], ..failed }
+            Err(error @ QueryError::OutOfConnections) => {
+                QueryResult { answers: Answers::for_maxclients_refusal(), errors: vec![error], ..failed }
             }
-            Err(Refusal::Closed) if self.access.tls.is_some() => {
-                Examination { refusals: vec![Refusal::ClosedTls], ..failed }
+            Err(QueryError::Closed) if self.settings.tls.is_some() => {
+                QueryResult { errors: vec![QueryError::ClosedTls], ..failed }
             }
-            Err(error) => Examination { refusals: vec![error], ..failed },
+            Err(error) => QueryResult { errors: vec![error], ..failed },
         }
     }
 
-    pub(super) async fn open(&self, query: &ServerToAsk<'_>) -> Result<OpenServer, Refusal> {
-        let mut opened = self.try_to_open(&query.route, query.login).await;
-        if !query.needs_secret(opened.as_ref().err()) {
+    pub(super) async fn connect_with_secret_fallback(&self, query: &ServerQuery<'_>) -> Result<OpenServer, QueryError> {
+        let mut opened = self.connect_with_login(&query.route, query.login).await;
+        if !query.should_retry_with_secret(opened.as_ref().err()) {
             return opened;
         }
-        for login in &self.read_secret(query).await?.logins {
-            if query.needs_secret(opened.as_ref().err()) {
-                opened = self.try_to_open(&query.route, login).await;
+        for login in &self.read_logins_from_pod_secret(query).await?.logins {
+            if query.should_retry_with_secret(opened.as_ref().err()) {
+                opened = self.connect_with_login(&query.route, login).await;
             }
         }
         opened
@@ -103,64 +103,68 @@ impl Asker {
 
     /// Reads the logins from the Secret that the server's Pod references. A direct address never gets this password,
     /// because only a port-forward is sure to reach that Pod.
-    async fn read_secret(&self, query: &ServerToAsk<'_>) -> Result<SecretLogin, Refusal> {
+    async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<SecretLogin, QueryError> {
         match (&query.route, &self.cluster, query.secrets) {
-            (Route::Pod { namespace, .. }, Some(cluster), Some(keys)) => read_login(cluster, namespace, keys).await,
-            _ => Err(Refusal::NoPassword),
+            (ServerRoute::Pod { namespace, .. }, Some(cluster), Some(keys)) => {
+                read_logins_from_first_existing_key(cluster, namespace, keys).await
+            }
+            _ => Err(QueryError::NoPassword),
         }
     }
 
-    async fn try_to_open(&self, route: &Route, login: &Login) -> Result<OpenServer, Refusal> {
+    async fn connect_with_login(&self, route: &ServerRoute, login: &RedisLogin) -> Result<OpenServer, QueryError> {
         let open = async {
-            let mut session = Session::open(self.connect(route).await?, login).await?;
-            let info = read_info(&session.ask(Command::Info).await?);
+            let mut session = RedisSession::start_and_log_in_if_user_given(self.connect(route).await?, login).await?;
+            let info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
             Ok(OpenServer { stream: session.into_stream(), answers: Answers { info, ..Answers::default() } })
         };
-        within(self.access.timeout, open).await
+        run_with_timeout(self.settings.timeout, open).await
     }
 
-    async fn try_to_ask(&self, query: &ServerToAsk<'_>, login: &Login) -> Result<Examination, Refusal> {
+    async fn query_with_login(&self, query: &ServerQuery<'_>, login: &RedisLogin) -> Result<QueryResult, QueryError> {
         let first = async {
-            let mut session = Session::open(self.connect(&query.route).await?, login).await?;
-            let answered = ask_server(&mut session, query.directives).await?;
+            let mut session =
+                RedisSession::start_and_log_in_if_user_given(self.connect(&query.route).await?, login).await?;
+            let answered = query_server_state(&mut session, query.directives).await?;
             Ok((session, answered))
         };
-        let (mut session, mut examination) = within(self.access.timeout, first).await?;
+        let (mut session, mut examination) = run_with_timeout(self.settings.timeout, first).await?;
         // Plimsoll itself waits for replication to settle, so that wait is added to the server's timeout.
-        let timeout = self.access.timeout.map(|timeout| timeout.saturating_add(replication::MAX_WAIT));
-        within(timeout, replication::confirm(&mut session, &mut examination.answers)).await?;
+        let timeout = self.settings.timeout.map(|timeout| timeout.saturating_add(replication::MAX_WAIT));
+        run_with_timeout(timeout, replication::poll_until_replication_settles(&mut session, &mut examination.answers))
+            .await?;
         Ok(examination)
     }
 
-    async fn connect(&self, route: &Route) -> Result<Box<dyn Stream>, Refusal> {
+    async fn connect(&self, route: &ServerRoute) -> Result<Box<dyn ServerStream>, QueryError> {
         match route {
-            Route::Address(address) => {
+            ServerRoute::Address(address) => {
                 let stream = TcpStream::connect(address).await?;
-                let Some(tls) = &self.access.tls else { return Ok(Box::new(stream)) };
-                start_tls(Box::new(stream), &tls.named, host_of(address)).await
+                let Some(tls) = &self.settings.tls else { return Ok(Box::new(stream)) };
+                start_tls(Box::new(stream), &tls.for_addresses, host_without_port(address)).await
             }
-            Route::Pod { namespace, name, port } => {
-                let cluster = self.cluster.as_ref().ok_or_else(|| Refusal::Unreachable("no cluster".to_owned()))?;
+            ServerRoute::Pod { namespace, name, port } => {
+                let cluster = self.cluster.as_ref().ok_or_else(|| QueryError::Unreachable("no cluster".to_owned()))?;
                 let forwarded = cluster.forward(namespace, name, *port).await;
-                let stream = forwarded.map_err(|error| Refusal::Unreachable(describe_forward_error(&error)))?;
-                let Some(tls) = &self.access.tls else { return Ok(Box::new(stream)) };
-                start_tls(Box::new(stream), &tls.forwarded, name).await
+                let stream = forwarded.map_err(|error| QueryError::Unreachable(describe_port_forward_error(&error)))?;
+                let Some(tls) = &self.settings.tls else { return Ok(Box::new(stream)) };
+                start_tls(Box::new(stream), &tls.for_port_forwards, name).await
             }
         }
     }
 }
 
-impl ServerToAsk<'_> {
-    fn needs_secret(&self, error: Option<&Refusal>) -> bool {
-        self.secrets.is_some() && matches!(error, Some(Refusal::NoPassword | Refusal::WrongPassword))
+impl ServerQuery<'_> {
+    fn should_retry_with_secret(&self, error: Option<&QueryError>) -> bool {
+        self.secrets.is_some() && matches!(error, Some(QueryError::NoPassword | QueryError::WrongPassword))
     }
 }
 
-pub(super) fn host_of(address: &str) -> &str {
+pub(super) fn host_without_port(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
 
-fn describe_forward_error(error: &ReadError) -> String {
+fn describe_port_forward_error(error: &ReadError) -> String {
     match error {
         ReadError::Forbidden => {
             "pods/portforward is forbidden; `plimsoll generate rbac --live` prints the rights".to_owned()
@@ -171,22 +175,22 @@ fn describe_forward_error(error: &ReadError) -> String {
 }
 
 /// Awaits `work`, and fails with `QueryError::TimedOut` if it takes longer than `timeout`.
-pub(crate) async fn within<T>(
+pub(crate) async fn run_with_timeout<T>(
     timeout: Option<Duration>,
-    work: impl Future<Output = Result<T, Refusal>>,
-) -> Result<T, Refusal> {
+    work: impl Future<Output = Result<T, QueryError>>,
+) -> Result<T, QueryError> {
     match timeout {
-        Some(timeout) => tokio::time::timeout(timeout, work).await.unwrap_or(Err(Refusal::Late(timeout))),
+        Some(timeout) => tokio::time::timeout(timeout, work).await.unwrap_or(Err(QueryError::TimedOut(timeout))),
         None => work.await,
     }
 }
 
 async fn start_tls(
-    stream: Box<dyn Stream>,
+    stream: Box<dyn ServerStream>,
     config: &Arc<ClientConfig>,
     host: &str,
-) -> Result<Box<dyn Stream>, Refusal> {
-    let name = ServerName::try_from(host.to_owned()).map_err(|error| Refusal::Unreachable(error.to_string()))?;
+) -> Result<Box<dyn ServerStream>, QueryError> {
+    let name = ServerName::try_from(host.to_owned()).map_err(|error| QueryError::Unreachable(error.to_string()))?;
     let stream = TlsConnector::from(Arc::clone(config)).connect(name, stream).await?;
     Ok(Box::new(stream))
 }

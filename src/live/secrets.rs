@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use super::access::{Login, Password};
-use super::refusal::Refusal;
+use super::access::{RedisLogin, RedisPassword};
+use super::refusal::QueryError;
 use crate::cluster::{ClusterReader, ReadError};
 use crate::diagnosis::PasswordSource;
 use crate::kubernetes::{array_at, strings_at, text_at};
 
 /// The variables in which images, charts and operators keep a server's password, the likeliest first.
-const VARIABLES: [&str; 8] = [
+const PASSWORD_VARIABLES: [&str; 8] = [
     "REDIS_PASSWORD",
     "VALKEY_PASSWORD",
     "KEYDB_PASSWORD",
@@ -34,7 +34,7 @@ const MAX_KEYS: usize = 24;
 
 /// A key of a Secret in the Pod's namespace that may contain a server's password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct SecretKey {
+pub(crate) struct PasswordKey {
     secret: String,
     key: String,
     /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
@@ -48,54 +48,58 @@ pub(crate) struct SecretKey {
 
 /// The logins to try with the password from one Secret key.
 pub(super) struct SecretLogin {
-    pub(super) logins: Vec<Login>,
+    pub(super) logins: Vec<RedisLogin>,
     pub(super) is_own: bool,
 }
 
 /// The ACL user and the password source that are available to a command inside a server's container.
 #[derive(Debug, Clone, Default)]
-pub(super) struct OwnLogin {
+pub(super) struct ContainerLogin {
     pub(super) user: Option<String>,
     pub(super) password: Option<PasswordSource>,
 }
 
-impl OwnLogin {
-    pub(super) fn find(pod: &Value, container_name: &str, is_sentinel: bool) -> Self {
+impl ContainerLogin {
+    pub(super) fn from_container_env(pod: &Value, container_name: &str, is_sentinel: bool) -> Self {
         let Some(container) =
             array_at(pod, "/spec/containers").iter().find(|container| text_at(container, "/name") == container_name)
         else {
             return Self::default();
         };
-        for variable in list_variables(container, is_sentinel) {
-            let file = find_variable(container, &format!("{variable}_FILE"));
-            let password = match (find_variable(container, &variable), file) {
+        for variable in list_candidate_password_variables(container, is_sentinel) {
+            let file = find_env_entry(container, &format!("{variable}_FILE"));
+            let password = match (find_env_entry(container, &variable), file) {
                 (Some(_), _) => PasswordSource::Variable(variable),
                 (None, Some(file)) => PasswordSource::File(text_at(file, "/value").to_owned()),
                 (None, None) => continue,
             };
-            return Self { user: find_user(container), password: Some(password) };
+            return Self { user: find_acl_user_in_env(container), password: Some(password) };
         }
         Self::default()
     }
 }
 
-fn list_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
-    let mut variables = find_password_variables(container);
+fn list_candidate_password_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
+    let mut variables = list_variables_after_requirepass(container);
     if is_sentinel {
         variables.extend(SENTINEL_VARIABLES.map(str::to_owned));
     }
-    variables.extend(VARIABLES.map(str::to_owned));
+    variables.extend(PASSWORD_VARIABLES.map(str::to_owned));
     variables
 }
 
-fn find_user(container: &Value) -> Option<String> {
-    let user = text_at(USER_VARIABLES.iter().find_map(|name| find_variable(container, name))?, "/value");
+fn find_acl_user_in_env(container: &Value) -> Option<String> {
+    let user = text_at(USER_VARIABLES.iter().find_map(|name| find_env_entry(container, name))?, "/value");
     // A password that follows `requirepass` belongs to the user `default`, so no other user is returned for it.
-    (!user.is_empty() && find_password_variables(container).is_empty()).then(|| user.to_owned())
+    (!user.is_empty() && list_variables_after_requirepass(container).is_empty()).then(|| user.to_owned())
 }
 
 /// Lists the Secret keys that may contain the password of a container's server, the likeliest first.
-pub(super) fn find_password_keys(pod: &Value, container_name: &str, is_sentinel: bool) -> Vec<SecretKey> {
+pub(super) fn list_candidate_password_secret_keys(
+    pod: &Value,
+    container_name: &str,
+    is_sentinel: bool,
+) -> Vec<PasswordKey> {
     let mut containers: Vec<&Value> = array_at(pod, "/spec/containers").iter().collect();
     containers.extend(array_at(pod, "/spec/initContainers"));
     // Search the server's container first, then the others: an init container or an exporter may have the password too.
@@ -103,55 +107,59 @@ pub(super) fn find_password_keys(pod: &Value, container_name: &str, is_sentinel:
     let mut keys = Vec::new();
     // The valkey-helm chart's password files come first, since the chart's exporter may log in as another user.
     for path in CHART_FILES {
-        keys.extend(containers.iter().find_map(|container| key_of_file(pod, container, path)));
+        keys.extend(containers.iter().find_map(|container| find_secret_key_mounted_at(pod, container, path)));
     }
     for container in &containers {
         let first = keys.len();
         let mut possible = Vec::new();
-        for variable in &list_variables(container, is_sentinel) {
-            keys.extend(key_of_variable(container, variable));
-            let file = find_variable(container, &format!("{variable}_FILE"));
-            keys.extend(file.and_then(|file| key_of_file(pod, container, text_at(file, "/value"))));
-            possible.extend(keys_of_env_from(container, variable));
+        for variable in &list_candidate_password_variables(container, is_sentinel) {
+            keys.extend(find_secret_key_of_variable(container, variable));
+            let file = find_env_entry(container, &format!("{variable}_FILE"));
+            keys.extend(file.and_then(|file| find_secret_key_mounted_at(pod, container, text_at(file, "/value"))));
+            possible.extend(list_env_from_secret_keys(container, variable));
         }
         keys.extend(possible);
         for key in keys.iter_mut().skip(first) {
-            key.user = find_user(container);
+            key.user = find_acl_user_in_env(container);
             // A Sentinel's container also references its master's password, so a key found there is only a guess.
             key.is_own = !is_sentinel && text_at(container, "/name") == container_name;
         }
     }
     for container in &containers {
-        keys.extend(find_password_files(container).iter().filter_map(|path| key_of_file(pod, container, path)));
+        keys.extend(
+            list_candidate_password_files(container)
+                .iter()
+                .filter_map(|path| find_secret_key_mounted_at(pod, container, path)),
+        );
     }
     keys.truncate(MAX_KEYS);
     keys
 }
 
 /// Reads the password from the first of `keys` that exists, and returns the logins to try with it.
-pub(super) async fn read_login(
+pub(super) async fn read_logins_from_first_existing_key(
     cluster: &ClusterReader,
     namespace: &str,
-    keys: &[SecretKey],
-) -> Result<SecretLogin, Refusal> {
-    for SecretKey { secret, key, is_file, user, is_own } in keys {
+    keys: &[PasswordKey],
+) -> Result<SecretLogin, QueryError> {
+    for PasswordKey { secret, key, is_file, user, is_own } in keys {
         let value = match cluster.read_secret_value(namespace, secret, key).await {
             Ok(value) => value,
             Err(ReadError::NotFound) => continue,
-            Err(ReadError::Forbidden) => return Err(Refusal::NoSecret(format!("Secret {secret} is forbidden"))),
-            Err(error) => return Err(Refusal::NoSecret(format!("Secret {secret}: {error}"))),
+            Err(ReadError::Forbidden) => return Err(QueryError::NoSecret(format!("Secret {secret} is forbidden"))),
+            Err(error) => return Err(QueryError::NoSecret(format!("Secret {secret}: {error}"))),
         };
-        let value = String::from_utf8(value).map_err(|_| Refusal::NoSecret("it is not UTF-8".to_owned()))?;
-        let password = if *is_file { Password::of_file(&value) } else { Password::from(value) };
+        let value = String::from_utf8(value).map_err(|_| QueryError::NoSecret("it is not UTF-8".to_owned()))?;
+        let password = if *is_file { RedisPassword::from_file_contents(&value) } else { RedisPassword::from(value) };
         let users = user.clone().map(Some).into_iter().chain([None]);
-        let logins = users.map(|user| Login { user, password: Some(password.clone()) }).collect();
+        let logins = users.map(|user| RedisLogin { user, password: Some(password.clone()) }).collect();
         return Ok(SecretLogin { logins, is_own: *is_own });
     }
-    Err(Refusal::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
+    Err(QueryError::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
 }
 
 /// Lists the variables that follow `requirepass` in a command line, a script or a variable of flags.
-fn find_password_variables(container: &Value) -> Vec<String> {
+fn list_variables_after_requirepass(container: &Value) -> Vec<String> {
     let mut line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
     line.extend(array_at(container, "/env").iter().map(|entry| text_at(entry, "/value").to_owned()));
     let mut variables = Vec::new();
@@ -164,7 +172,7 @@ fn find_password_variables(container: &Value) -> Vec<String> {
 }
 
 /// Lists the paths in `requirepass $(cat PATH)`, followed by the usual password file names in each volume mount.
-fn find_password_files(container: &Value) -> Vec<String> {
+fn list_candidate_password_files(container: &Value) -> Vec<String> {
     let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ");
     let mut paths = Vec::new();
     for rest in line.split("requirepass").skip(1) {
@@ -179,17 +187,17 @@ fn find_password_files(container: &Value) -> Vec<String> {
     paths
 }
 
-fn find_variable<'a>(container: &'a Value, variable_name: &str) -> Option<&'a Value> {
+fn find_env_entry<'a>(container: &'a Value, variable_name: &str) -> Option<&'a Value> {
     array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == variable_name)
 }
 
-fn key_of_variable(container: &Value, variable_name: &str) -> Option<SecretKey> {
-    let reference = find_variable(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
+fn find_secret_key_of_variable(container: &Value, variable_name: &str) -> Option<PasswordKey> {
+    let reference = find_env_entry(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
     let [secret, key] = ["/name", "/key"].map(|at| text_at(reference, at).to_owned());
-    Some(SecretKey { secret, key, is_file: false, ..SecretKey::default() })
+    Some(PasswordKey { secret, key, is_file: false, ..PasswordKey::default() })
 }
 
-fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
+fn list_env_from_secret_keys(container: &Value, variable_name: &str) -> Vec<PasswordKey> {
     let mut keys = Vec::new();
     // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
     for source in array_at(container, "/envFrom").iter().rev() {
@@ -197,11 +205,11 @@ fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
         if !secret.is_empty()
             && let Some(key) = variable_name.strip_prefix(text_at(source, "/prefix"))
         {
-            keys.push(SecretKey {
+            keys.push(PasswordKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: false,
-                ..SecretKey::default()
+                ..PasswordKey::default()
             });
         }
     }
@@ -209,7 +217,7 @@ fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
 }
 
 /// Finds the Secret key that is mounted at `path` in the container.
-fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
+fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<PasswordKey> {
     let mut mounts = Vec::new();
     for mount in array_at(container, "/volumeMounts") {
         let rest = path.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/'));
@@ -227,11 +235,11 @@ fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> 
         };
         if let Some(key) = key {
             let secret = source.get("secretName").or(source.get("name"))?.as_str()?;
-            return Some(SecretKey {
+            return Some(PasswordKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: true,
-                ..SecretKey::default()
+                ..PasswordKey::default()
             });
         }
     }
@@ -244,7 +252,7 @@ mod tests {
 
     fn list_key_names(spec: &str, is_sentinel: bool) -> Vec<String> {
         let pod: Value = serde_saphyr::from_str(&format!("{{spec: {spec}}}")).unwrap();
-        let keys = find_password_keys(&pod, "redis", is_sentinel).into_iter();
+        let keys = list_candidate_password_secret_keys(&pod, "redis", is_sentinel).into_iter();
         keys.map(|key| format!("{}/{}", key.secret, key.key)).collect()
     }
 

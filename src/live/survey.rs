@@ -5,74 +5,83 @@ use std::collections::BTreeMap;
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::answers::Examination;
-use super::credentials::Credentials;
-use super::members::{Seat, complete};
+use super::answers::QueryResult;
+use super::credentials::ServerCredentials;
+use super::members::{ServerContext, deduplicate_and_add_missing_members};
 use super::pods::{RunningPod, RunningPods};
-use super::query::{ContainerQuery, Observation, WorkloadQuery};
-use super::refusal::Refusal;
-use super::route::{Asker, Route, ServerToAsk, host_of};
-use super::secrets::SecretKey;
+use super::query::{ContainerQuery, WorkloadAnswers, WorkloadQuery};
+use super::refusal::QueryError;
+use super::route::{ServerQuerier, ServerQuery, ServerRoute, host_without_port};
+use super::secrets::PasswordKey;
 use crate::cluster::ReadError;
-use crate::diagnosis::{Member, Response, Verdict, judge_sets};
+use crate::diagnosis::{QueryOutcome, RedisInstance, ServerSetVerdict, diagnose_all_server_sets};
 use crate::kubernetes::ObjectRef;
 use crate::workload::LiveServer;
 
 /// The maximum number of servers that are queried at the same time.
-pub(crate) const AT_ONCE: usize = 8;
+pub(crate) const MAX_CONCURRENT_QUERIES: usize = 8;
 
 /// The client and the credentials for querying all servers of a set of workloads.
-pub(crate) struct Survey {
-    pub(crate) asker: Asker,
-    pub(crate) credentials: Credentials,
+pub(crate) struct ServerSurvey {
+    pub(crate) querier: ServerQuerier,
+    pub(crate) credentials: ServerCredentials,
     /// True if Pods are queried through port-forwards. Explicit addresses are always queried.
     pub(crate) uses_port_forwards: bool,
 }
 
 /// A server to query, with its route, its login and the workload that it belongs to.
-struct Target<'a> {
+struct SurveyTarget<'a> {
     server: LiveServer,
-    way: ServerToAsk<'a>,
-    seat: Seat<'a>,
+    query: ServerQuery<'a>,
+    context: ServerContext<'a>,
 }
 
 /// The answers and the diagnoses from querying the servers of several workloads.
-pub(crate) struct Surveyed {
+pub(crate) struct SurveyResult {
     /// The answers for each `WorkloadQuery`, in the order of the queries.
-    pub(crate) observations: Vec<Observation>,
-    pub(crate) verdicts: BTreeMap<ObjectRef, Verdict>,
+    pub(crate) observations: Vec<WorkloadAnswers>,
+    pub(crate) verdicts: BTreeMap<ObjectRef, ServerSetVerdict>,
 }
 
-impl Survey {
+impl ServerSurvey {
     /// Queries each server once. `dumped_pods` are the Pods of a cluster dump, which map an address to its Pod.
     ///
     /// # Errors
     /// Fails if port-forwards are enabled and the Pods can't be listed.
-    pub(crate) async fn run(&self, queries: &[WorkloadQuery], dumped_pods: &[&Value]) -> Result<Surveyed, ReadError> {
-        let dumped_pods = RunningPods::of_saved(dumped_pods, queries);
-        let pods = self.list_pods(queries).await?;
-        let mut observations = vec![Observation::default(); queries.len()];
+    pub(crate) async fn query_and_diagnose_servers(
+        &self,
+        queries: &[WorkloadQuery],
+        dumped_pods: &[&Value],
+    ) -> Result<SurveyResult, ReadError> {
+        let dumped_pods = RunningPods::from_dumped_pods(dumped_pods, queries);
+        let pods = self.list_running_pods(queries).await?;
+        let mut observations = vec![WorkloadAnswers::default(); queries.len()];
         let mut pending_queries = Vec::new();
         for (index, (query, observation)) in queries.iter().zip(&mut observations).enumerate() {
-            let targets = self.find_targets(query, pods.of(index), dumped_pods.of(index));
+            let targets =
+                self.list_servers_to_query(query, pods.pods_for_query(index), dumped_pods.pods_for_query(index));
             if self.uses_port_forwards && targets.is_empty() && query.expects_pods {
-                observation.missing.push("a running Pod".to_owned());
+                observation.missing_inputs.push("a running Pod".to_owned());
             }
-            pending_queries.extend(targets.into_iter().map(|target| self.ask(index, target)));
+            pending_queries.extend(targets.into_iter().map(|target| self.query_target(index, target)));
         }
-        let mut answers: Vec<_> =
-            stream::iter(pending_queries).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
+        let mut answers: Vec<_> = stream::iter(pending_queries)
+            .enumerate()
+            .map(await_with_index)
+            .buffer_unordered(MAX_CONCURRENT_QUERIES)
+            .collect()
+            .await;
         answers.sort_by_key(|(position, _)| *position);
-        let mut refusals: BTreeMap<(usize, Refusal), Vec<String>> = BTreeMap::new();
-        let mut queried_members: BTreeMap<usize, Vec<Member>> = BTreeMap::new();
-        for (_, (index, Target { mut server, way: server_query, context }, query_result)) in answers {
-            queried_members.entry(index).or_default().push(context.to_member(
+        let mut refusals: BTreeMap<(usize, QueryError), Vec<String>> = BTreeMap::new();
+        let mut queried_members: BTreeMap<usize, Vec<RedisInstance>> = BTreeMap::new();
+        for (_, (index, SurveyTarget { mut server, query: server_query, context }, query_result)) in answers {
+            queried_members.entry(index).or_default().push(context.to_diagnosis_member(
                 &server.name,
                 &server_query.route,
                 &query_result,
             ));
             server.answers = query_result.answers;
-            for refusal in query_result.refusals {
+            for refusal in query_result.errors {
                 refusals.entry((index, refusal)).or_default().push(server.name.clone());
             }
             if let Some(observation) = observations.get_mut(index) {
@@ -82,63 +91,71 @@ impl Survey {
         for ((index, refusal), mut servers) in refusals {
             servers.dedup();
             if let Some(observation) = observations.get_mut(index) {
-                observation.missing.push(refusal.requirement(&servers.join(", ")));
+                observation.missing_inputs.push(refusal.describe_missing_input(&servers.join(", ")));
             }
         }
         let mut members = Vec::new();
         for (index, query) in queries.iter().enumerate() {
-            let missing = self.explain_missing(query, pods.of(index));
-            members.extend(complete(query, queried_members.remove(&index).unwrap_or_default(), &missing));
+            let missing = self.response_for_unqueried_servers(query, pods.pods_for_query(index));
+            members.extend(deduplicate_and_add_missing_members(
+                query,
+                queried_members.remove(&index).unwrap_or_default(),
+                &missing,
+            ));
         }
-        Ok(Surveyed { observations, verdicts: judge_sets(&members) })
+        Ok(SurveyResult { observations, verdicts: diagnose_all_server_sets(&members) })
     }
 
     /// Returns the response to record for the servers that a workload should have but that were not queried.
-    fn explain_missing(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> Response {
+    fn response_for_unqueried_servers(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> QueryOutcome {
         if !self.uses_port_forwards {
-            return Response::Unasked(format!("a --live-address for each server of {}", query.object.name));
+            return QueryOutcome::NotQueried(format!("a --live-address for each server of {}", query.object.name));
         }
         // No Pods need not mean an outage: an operator may name its workloads differently, and a DaemonSet may match no
         // node.
-        if pods.is_empty() && (query.shape.has_operator() || query.shape.replicas.is_none()) {
-            return Response::Unasked(format!("a running Pod of {}", query.object.name));
+        if pods.is_empty() && (query.shape.is_operator_managed() || query.shape.replicas.is_none()) {
+            return QueryOutcome::NotQueried(format!("a running Pod of {}", query.object.name));
         }
-        Response::Down
+        QueryOutcome::Down
     }
 
-    pub(super) async fn list_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
-        let Some(reader) = &self.asker.cluster else { return Ok(RunningPods::default()) };
-        match RunningPods::list(reader, queries).await {
+    pub(super) async fn list_running_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
+        let Some(reader) = &self.querier.cluster else { return Ok(RunningPods::default()) };
+        match RunningPods::list_from_cluster(reader, queries).await {
             // Without port-forwards the Pods only supply the current memory limits, and the declared limits suffice.
             Err(_) if !self.uses_port_forwards => Ok(RunningPods::default()),
             listed => listed,
         }
     }
 
-    async fn ask<'a>(&self, query_index: usize, target: Target<'a>) -> (usize, Target<'a>, Examination) {
-        if matches!(target.way.route, Route::Pod { .. })
-            && target.seat.container.is_some_and(|container| container.is_portless)
+    async fn query_target<'a>(
+        &self,
+        query_index: usize,
+        target: SurveyTarget<'a>,
+    ) -> (usize, SurveyTarget<'a>, QueryResult) {
+        if matches!(target.query.route, ServerRoute::Pod { .. })
+            && target.context.container.is_some_and(|container| container.is_portless)
         {
-            let refusal = Refusal::Unreachable("it can't be asked, since it has `port 0`".to_owned());
-            return (query_index, target, Examination { refusals: vec![refusal], ..Examination::default() });
+            let refusal = QueryError::Unreachable("it can't be asked, since it has `port 0`".to_owned());
+            return (query_index, target, QueryResult { errors: vec![refusal], ..QueryResult::default() });
         }
-        let examination = self.asker.examine(&target.way).await;
+        let examination = self.querier.query_with_secret_fallback(&target.query).await;
         (query_index, target, examination)
     }
 
-    fn find_targets<'a>(
+    fn list_servers_to_query<'a>(
         &'a self,
         query: &'a WorkloadQuery,
         pods: &'a [RunningPod],
         dumped_pods: &'a [RunningPod],
-    ) -> Vec<Target<'a>> {
+    ) -> Vec<SurveyTarget<'a>> {
         let mut targets = Vec::new();
         for address in &query.addresses {
-            let mut target = self.at_address(query, pods, address);
+            let mut target = self.build_target_for_address(query, pods, address);
             let owners: Vec<&RunningPod> =
-                pods.iter().chain(dumped_pods).filter(|pod| pod.member.ip == host_of(address)).collect();
+                pods.iter().chain(dumped_pods).filter(|pod| pod.member.ip == host_without_port(address)).collect();
             if let [pod] = owners[..] {
-                target.seat.pod = Some(pod);
+                target.context.pod = Some(pod);
             }
             targets.push(target);
         }
@@ -147,51 +164,67 @@ impl Survey {
         }
         for pod in pods {
             for container in &query.containers {
-                let (port, secrets) = (self.port_of(container), self.secrets_of(pod, container));
-                let route = Route::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
-                let login = self.credentials.login_for(query, &container.name, None);
-                let server = describe_server(&pod.name.name, &container.name, pod.limit(&container.name));
-                let server_query = ServerToAsk { route, login, secrets, directives: &container.directives };
-                targets.push(Target {
+                let (port, secrets) =
+                    (self.select_tls_or_plain_port(container), self.secret_keys_if_allowed(pod, container));
+                let route =
+                    ServerRoute::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
+                let login = self.credentials.login_for_container(query, &container.name, None);
+                let server = new_server_without_answers(
+                    &pod.name.name,
+                    &container.name,
+                    pod.memory_limit_bytes(&container.name),
+                );
+                let server_query = ServerQuery { route, login, secrets, directives: &container.directives };
+                targets.push(SurveyTarget {
                     server,
-                    way: server_query,
-                    seat: Seat { query, container: Some(container), pod: Some(pod) },
+                    query: server_query,
+                    context: ServerContext { query, container: Some(container), pod: Some(pod) },
                 });
             }
         }
         targets
     }
 
-    pub(super) fn port_of(&self, container: &ContainerQuery) -> u16 {
-        if self.asker.access.tls.is_some() { container.tls_port } else { container.port }
+    pub(super) fn select_tls_or_plain_port(&self, container: &ContainerQuery) -> u16 {
+        if self.querier.settings.tls.is_some() { container.tls_port } else { container.port }
     }
 
-    pub(super) fn secrets_of<'a>(&self, pod: &'a RunningPod, container: &ContainerQuery) -> Option<&'a [SecretKey]> {
-        self.credentials.reads_secrets.then(|| pod.password_keys(&container.name))
+    pub(super) fn secret_keys_if_allowed<'a>(
+        &self,
+        pod: &'a RunningPod,
+        container: &ContainerQuery,
+    ) -> Option<&'a [PasswordKey]> {
+        self.credentials.reads_secrets.then(|| pod.candidate_password_secret_keys(&container.name))
     }
 
     /// Builds the target for an explicit address, which is taken to be the workload's first server, or else its first
     /// Sentinel.
-    fn at_address<'a>(&'a self, query: &'a WorkloadQuery, pods: &[RunningPod], address: &str) -> Target<'a> {
+    fn build_target_for_address<'a>(
+        &'a self,
+        query: &'a WorkloadQuery,
+        pods: &[RunningPod],
+        address: &str,
+    ) -> SurveyTarget<'a> {
         let container = query.containers.iter().min_by_key(|container| container.is_sentinel);
         let name = container.map_or("", |container| container.name.as_str());
-        let server_query = ServerToAsk {
-            route: Route::Address(address.to_owned()),
-            login: self.credentials.login_for(query, name, Some(address)),
+        let server_query = ServerQuery {
+            route: ServerRoute::Address(address.to_owned()),
+            login: self.credentials.login_for_container(query, name, Some(address)),
             secrets: None,
             directives: container.map(|container| container.directives.as_slice()).unwrap_or_default(),
         };
-        let server = describe_server(address, name, RunningPod::common_limit(pods, name));
-        Target { server, way: server_query, seat: Seat { query, container, pod: None } }
+        let server =
+            new_server_without_answers(address, name, RunningPod::memory_limit_if_same_in_all_pods(pods, name));
+        SurveyTarget { server, query: server_query, context: ServerContext { query, container, pod: None } }
     }
 }
 
 /// Awaits a future and returns its output with `index`, so that results which finish out of order can be sorted again.
-pub(super) async fn keep_place<F: Future>((index, future): (usize, F)) -> (usize, F::Output) {
+pub(super) async fn await_with_index<F: Future>((index, future): (usize, F)) -> (usize, F::Output) {
     (index, future.await)
 }
 
-fn describe_server(server_name: &str, container_name: &str, limit_bytes: Option<u64>) -> LiveServer {
+fn new_server_without_answers(server_name: &str, container_name: &str, limit_bytes: Option<u64>) -> LiveServer {
     LiveServer {
         name: server_name.to_owned(),
         container: container_name.to_owned(),

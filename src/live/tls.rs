@@ -8,8 +8,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 
-use super::access::TlsAccess;
-use crate::trust::{self, IdentityError, Verifier};
+use super::access::TlsClientConfigs;
+use crate::trust::{self, CaCertificateVerifier, IdentityError};
 
 /// An error in the CA, certificate or key file that the user gave for TLS.
 #[derive(Debug, thiserror::Error)]
@@ -26,27 +26,28 @@ pub(crate) enum TlsSetupError {
     Refused(Error),
 }
 
-impl TlsAccess {
+impl TlsClientConfigs {
     /// Builds the TLS configurations from a CA and an optional client certificate and key, all in PEM.
     ///
     /// # Errors
     /// Fails if an input is not valid PEM, or if the key does not match the certificate.
-    pub(crate) fn new(ca_pem: &[u8], client_cert_and_key: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
+    pub(crate) fn from_pem(ca_pem: &[u8], client_cert_and_key: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
         let authorities = CertificateDer::pem_slice_iter(ca_pem).filter_map(Result::ok).collect();
-        let named = Verifier::new(authorities).map_err(|_| TlsSetupError::Authority)?;
+        let named = CaCertificateVerifier::new(authorities).map_err(|_| TlsSetupError::Authority)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let client_cert_and_key =
-            client_cert_and_key.map(|(certificate, key)| read_identity(certificate, key)).transpose()?;
-        let forwarded = named.for_any_name();
+        let client_cert_and_key = client_cert_and_key
+            .map(|(certificate, key)| parse_client_certificate_and_key(certificate, key))
+            .transpose()?;
+        let forwarded = named.without_host_name_check();
         Ok(Self {
-            named: client_config(&provider, named, client_cert_and_key.clone())?,
-            forwarded: client_config(&provider, forwarded, client_cert_and_key)?,
+            for_addresses: build_client_config(&provider, named, client_cert_and_key.clone())?,
+            for_port_forwards: build_client_config(&provider, forwarded, client_cert_and_key)?,
         })
     }
 }
 
 /// Describes why a TLS handshake failed, with advice for the common causes.
-pub(super) fn describe_error(error: &Error) -> String {
+pub(super) fn describe_tls_handshake_error(error: &Error) -> String {
     let advice = match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
             "the server's certificate was not issued by the CA of --live-ca"
@@ -57,26 +58,32 @@ pub(super) fn describe_error(error: &Error) -> String {
         Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server requires a client certificate; pass --live-cert and --live-key"
         }
-        _ => return trust::explain(error).map_or_else(|| format!("TLS failed: {error}"), str::to_owned),
+        _ => {
+            return trust::explain_certificate_error(error)
+                .map_or_else(|| format!("TLS failed: {error}"), str::to_owned);
+        }
     };
     advice.to_owned()
 }
 
-fn read_identity(certificate_pem: &[u8], key_pem: &[u8]) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+fn parse_client_certificate_and_key(
+    certificate_pem: &[u8],
+    key_pem: &[u8],
+) -> Result<Arc<CertifiedKey>, TlsSetupError> {
     // Reject damaged PEM blocks here. They are tolerated only in a kubeconfig, where kubectl skips them too.
     if CertificateDer::pem_slice_iter(certificate_pem).any(|block| block.is_err()) {
         return Err(TlsSetupError::Certificate);
     }
-    trust::identity(certificate_pem, key_pem).map_err(|error| match error {
+    trust::load_client_identity(certificate_pem, key_pem).map_err(|error| match error {
         IdentityError::Certificate => TlsSetupError::Certificate,
         IdentityError::Key => TlsSetupError::Key,
         IdentityError::Mismatch => TlsSetupError::Mismatch,
     })
 }
 
-fn client_config(
+fn build_client_config(
     provider: &Arc<CryptoProvider>,
-    verifier: Verifier,
+    verifier: CaCertificateVerifier,
     client: Option<Arc<CertifiedKey>>,
 ) -> Result<Arc<ClientConfig>, TlsSetupError> {
     let builder = ClientConfig::builder_with_provider(Arc::clone(provider));

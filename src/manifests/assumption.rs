@@ -2,35 +2,37 @@
 
 use std::fmt;
 
-use super::document::Document;
+use super::document::ManifestDocument;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Assumption {
+pub(super) struct RenderAssumption {
     /// The text of the assumption, which follows the word "assuming" in a message.
     pub(super) text: String,
     /// True if the assumption is that a substitute chart renders the same objects as the requested chart.
-    pub(super) is_stand_in: bool,
+    pub(super) is_about_substitute_chart: bool,
     /// If set, the assumption applies only to the chart with this number in a Kustomize overlay's `helmCharts`.
     pub(super) chart_number: Option<usize>,
     /// If not empty, the assumption applies only to the chart dependency that has one of these names.
-    pub(super) dependency: Vec<String>,
+    pub(super) dependency_names: Vec<String>,
 }
 
-impl Assumption {
-    pub(super) fn of_stand_in(text: String) -> Self {
-        Self { text, is_stand_in: true, ..Self::default() }
+impl RenderAssumption {
+    pub(super) fn about_substitute_chart(text: String) -> Self {
+        Self { text, is_about_substitute_chart: true, ..Self::default() }
     }
 
-    pub(super) fn holds_for(&self, document: &Document) -> bool {
-        if self.chart_number.is_some() && self.chart_number != document.find_chart_number() {
+    pub(super) fn applies_to(&self, document: &ManifestDocument) -> bool {
+        if self.chart_number.is_some() && self.chart_number != document.find_kustomize_chart_number() {
             return false;
         }
-        let Some(template) = document.find_template().filter(|_| !self.dependency.is_empty()) else { return true };
-        self.dependency.iter().any(|name| template.contains(&format!("/charts/{name}/")))
+        let Some(template) = document.find_helm_template_path().filter(|_| !self.dependency_names.is_empty()) else {
+            return true;
+        };
+        self.dependency_names.iter().any(|name| template.contains(&format!("/charts/{name}/")))
     }
 
     /// Joins the assumptions into one clause that begins with "assuming"; `None` if there are no assumptions.
-    pub(super) fn join<'a>(assumptions: impl Iterator<Item = &'a Self>) -> Option<String> {
+    pub(super) fn format_assuming_clause<'a>(assumptions: impl Iterator<Item = &'a Self>) -> Option<String> {
         let mut texts: Vec<&str> = assumptions.map(|assumption| assumption.text.as_str()).collect();
         texts.sort_unstable();
         texts.dedup();
@@ -38,7 +40,7 @@ impl Assumption {
     }
 }
 
-impl fmt::Display for Assumption {
+impl fmt::Display for RenderAssumption {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.text)
     }

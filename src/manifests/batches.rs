@@ -4,42 +4,42 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::document::{Document, Source};
+use super::document::{DocumentSource, ManifestDocument};
 use super::set::{DocumentId, ManifestSet};
 use super::workload::ManifestWorkload;
 use crate::kubernetes::Kind;
 use crate::policy::Policies;
 
 /// A batch with this many workloads takes no further namespace.
-const FULL: usize = 256;
+const WORKLOADS_PER_BATCH: usize = 256;
 
 /// The documents in a group of namespaces that may be Redis workloads.
 #[derive(Default)]
-pub(crate) struct Batch(Vec<DocumentId>);
+pub(crate) struct WorkloadBatch(Vec<DocumentId>);
 
 impl ManifestSet {
-    pub(crate) fn as_one_batch(&self) -> Batch {
-        Batch(self.candidates().filter_map(|document| self.id_of(document)).collect())
+    pub(crate) fn collect_workloads_into_one_batch(&self) -> WorkloadBatch {
+        WorkloadBatch(self.redis_candidate_documents().filter_map(|document| self.id_of(document)).collect())
     }
 
     /// Splits the possible workloads into at least one batch. If Sentinels in one namespace monitor a server in
     /// another, both namespaces are in the same batch.
-    pub(crate) fn split_into_batches(&mut self, policies: &Policies) -> Vec<Batch> {
-        let all = self.as_one_batch();
-        if all.0.len() <= FULL {
+    pub(crate) fn split_workloads_into_batches(&mut self, policies: &Policies) -> Vec<WorkloadBatch> {
+        let all = self.collect_workloads_into_one_batch();
+        if all.0.len() <= WORKLOADS_PER_BATCH {
             return vec![all];
         }
-        let mut namespaces: BTreeMap<String, Batch> = BTreeMap::new();
-        for document in self.candidates() {
+        let mut namespaces: BTreeMap<String, WorkloadBatch> = BTreeMap::new();
+        for document in self.redis_candidate_documents() {
             namespaces.entry(document.name.namespace.clone()).or_default().0.extend(self.id_of(document));
         }
-        let mut current = Batch::default();
-        for namespace in self.find_tied_namespaces(&namespaces, policies) {
+        let mut current = WorkloadBatch::default();
+        for namespace in self.find_namespaces_linked_by_sentinels(&namespaces, policies) {
             current.0.extend(namespaces.remove(&namespace).unwrap_or_default().0);
         }
         let mut batches = Vec::new();
         for namespace in namespaces.into_values() {
-            if current.0.len() >= FULL {
+            if current.0.len() >= WORKLOADS_PER_BATCH {
                 batches.push(std::mem::take(&mut current));
             }
             current.0.extend(namespace.0);
@@ -52,16 +52,24 @@ impl ManifestSet {
     }
 
     /// Reads the Redis workloads of a batch.
-    pub(crate) fn workloads_of(&self, batch: &Batch, policies: &Policies) -> Vec<ManifestWorkload<'_>> {
-        let documents: Vec<&Document> = batch.0.iter().filter_map(|id| self.document(*id)).collect();
+    pub(crate) fn read_workloads_of_batch(
+        &self,
+        batch: &WorkloadBatch,
+        policies: &Policies,
+    ) -> Vec<ManifestWorkload<'_>> {
+        let documents: Vec<&ManifestDocument> = batch.0.iter().filter_map(|id| self.document(*id)).collect();
         self.read_workloads(&documents, Some(policies))
     }
 
     /// Finds the namespaces whose Sentinels monitor an IP address or a host in another namespace, and those other
     /// namespaces.
-    fn find_tied_namespaces(&mut self, namespaces: &BTreeMap<String, Batch>, policies: &Policies) -> BTreeSet<String> {
+    fn find_namespaces_linked_by_sentinels(
+        &mut self,
+        namespaces: &BTreeMap<String, WorkloadBatch>,
+        policies: &Policies,
+    ) -> BTreeSet<String> {
         let mut with_sentinels = BTreeSet::new();
-        for document in self.candidates().chain(self.documents_of_kind("ConfigMap")) {
+        for document in self.redis_candidate_documents().chain(self.documents_of_kind("ConfigMap")) {
             if may_configure_sentinel(document) {
                 with_sentinels.insert(document.name.namespace.clone());
             }
@@ -70,7 +78,7 @@ impl ManifestSet {
         for (sentinel_namespace, batch) in
             namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace))
         {
-            for workload in self.workloads_of(batch, policies) {
+            for workload in self.read_workloads_of_batch(batch, policies) {
                 for host in workload.workload.peer().monitored_master_hosts() {
                     if host.parse::<IpAddr>().is_ok() {
                         linked.insert(sentinel_namespace.clone());
@@ -84,14 +92,14 @@ impl ManifestSet {
                     }
                 }
             }
-            self.forget_trees();
+            self.free_parsed_json();
         }
         linked
     }
 }
 
-fn may_configure_sentinel(document: &Document) -> bool {
-    let Source::Packed(text) = &*document.source else { return true };
+fn may_configure_sentinel(document: &ManifestDocument) -> bool {
+    let DocumentSource::ClusterJson(text) = &*document.source else { return true };
     Kind::of(&document.name).is_some_and(Kind::is_operator_resource) || text.to_ascii_lowercase().contains("sentinel")
 }
 
@@ -102,11 +110,11 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::manifests::Unseen;
+    use crate::manifests::UnseenClusterObjects;
 
-    fn stateful_set(namespace: &str, name: &str, command: &Value) -> Document {
+    fn stateful_set(namespace: &str, name: &str, command: &Value) -> ManifestDocument {
         let pod = json!({"containers": [{"name": "main", "image": "redis:7.4", "command": command}]});
-        Document::packed(Arc::new(json!({
+        ManifestDocument::from_cluster_object_stored_as_json(Arc::new(json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"namespace": namespace, "name": name},
             "spec": {"replicas": 3, "serviceName": name, "template": {"spec": pod}},
         })))
@@ -118,20 +126,20 @@ mod tests {
         let script =
             "echo 'sentinel monitor main cart-0.cart.a.svc 6379 2' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
         let mut documents = vec![stateful_set("a", "cart", &server)];
-        for number in 0..FULL {
+        for number in 0..WORKLOADS_PER_BATCH {
             documents.push(stateful_set("b", &format!("cache-{number}"), &server));
         }
         documents.push(stateful_set("c", "cache", &server));
         documents.push(stateful_set("d", "watchers", &json!(["sh", "-c", script])));
-        let mut set = ManifestSet::of_cluster_documents(documents, 0, Unseen::default());
+        let mut set = ManifestSet::from_cluster_documents(documents, 0, UnseenClusterObjects::default());
         let policies = Policies::profile("baseline").unwrap();
 
-        let batches = set.split_into_batches(&policies);
+        let batches = set.split_workloads_into_batches(&policies);
         let sizes: Vec<usize> = batches.iter().map(|batch| batch.0.len()).collect();
-        assert_eq!(sizes, [FULL + 2, 1]);
-        let master = set.workloads_of(&batches[0], &policies).remove(0).workload;
+        assert_eq!(sizes, [WORKLOADS_PER_BATCH + 2, 1]);
+        let master = set.read_workloads_of_batch(&batches[0], &policies).remove(0).workload;
         assert_eq!(master.watched_by.unwrap().name, "watchers");
-        set.forget_trees();
-        assert!(set.candidates().all(|document| document.value.get().is_none()));
+        set.free_parsed_json();
+        assert!(set.redis_candidate_documents().all(|document| document.value.get().is_none()));
     }
 }

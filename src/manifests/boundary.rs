@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 /// The canonical folders and files that a run may use.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Boundary(Arc<[PathBuf]>);
+pub(crate) struct PathBoundary(Arc<[PathBuf]>);
 
-impl Boundary {
+impl PathBoundary {
     /// Allows the git repository that contains each path, or the path itself if it is in no repository. Outside a
     /// repository, standard input and a file in the working directory allow the whole working directory.
-    pub(crate) fn around<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Self {
+    pub(crate) fn from_enclosing_repositories<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Self {
         let working = fs::canonicalize(".").unwrap_or_default();
         let mut roots = Vec::new();
         for path in paths {
@@ -21,7 +21,7 @@ impl Boundary {
             if roots.iter().any(|root| real.starts_with(root)) {
                 continue;
             }
-            roots.push(match find_repository(&real) {
+            roots.push(match find_repository_root(&real) {
                 Some(root) => root.to_owned(),
                 None if real.is_file() && real.parent() == Some(&working) => working.clone(),
                 None => real,
@@ -31,30 +31,30 @@ impl Boundary {
     }
 
     /// Creates a boundary that allows only one canonical folder.
-    pub(super) fn of_folder(canonical_folder: PathBuf) -> Self {
+    pub(super) fn from_folder(canonical_folder: PathBuf) -> Self {
         Self(Arc::new([canonical_folder]))
     }
 
     /// Returns true if a canonical path may be used. A `.git` folder is never allowed, because it contains the
     /// credentials of a checkout.
-    pub(super) fn holds(&self, canonical_path: &Path) -> bool {
-        self.0.iter().any(|root| is_in_work_tree(canonical_path, root))
+    pub(super) fn allows_canonical_path(&self, canonical_path: &Path) -> bool {
+        self.0.iter().any(|root| is_under_root_and_outside_git_dir(canonical_path, root))
     }
 
     /// Returns true if `path` resolves to a location inside the boundary, or does not exist.
-    pub(crate) fn holds_named(&self, path: &Path) -> bool {
-        fs::canonicalize(path).ok().is_none_or(|canonical_path| self.holds(&canonical_path))
+    pub(crate) fn is_path_allowed_or_missing(&self, path: &Path) -> bool {
+        fs::canonicalize(path).ok().is_none_or(|canonical_path| self.allows_canonical_path(&canonical_path))
     }
 }
 
 /// Returns the root of the git repository that contains a canonical path.
-pub(crate) fn find_repository(canonical_path: &Path) -> Option<&Path> {
+pub(crate) fn find_repository_root(canonical_path: &Path) -> Option<&Path> {
     canonical_path.ancestors().find(|folder| folder.join(".git").exists())
 }
 
 /// Returns the first symlink in `path` that lies in a git repository and leads out of that repository. The user names
 /// such a link, but the repository's author chooses its target.
-pub(crate) fn find_link_out(path: &Path) -> Option<PathBuf> {
+pub(crate) fn find_symlink_leaving_repository(path: &Path) -> Option<PathBuf> {
     let mut prefix = PathBuf::new();
     for component in path.components() {
         let parent = if prefix.as_os_str().is_empty() { PathBuf::from(".") } else { prefix.clone() };
@@ -63,7 +63,7 @@ pub(crate) fn find_link_out(path: &Path) -> Option<PathBuf> {
             continue;
         }
         let (parent, target) = (fs::canonicalize(parent).ok()?, fs::canonicalize(&prefix).ok()?);
-        if find_repository(&parent).is_some_and(|root| !is_in_work_tree(&target, root)) {
+        if find_repository_root(&parent).is_some_and(|root| !is_under_root_and_outside_git_dir(&target, root)) {
             return Some(prefix);
         }
     }
@@ -72,7 +72,7 @@ pub(crate) fn find_link_out(path: &Path) -> Option<PathBuf> {
 
 /// Joins `path` to an absolute folder without resolving symlinks, as Kustomize and Helm do; `None` if `..` goes above
 /// the root.
-pub(super) fn join_by_text(folder: &Path, path: &Path) -> Option<PathBuf> {
+pub(super) fn join_paths_lexically(folder: &Path, path: &Path) -> Option<PathBuf> {
     let mut joined = folder.to_owned();
     for component in path.components() {
         match component {
@@ -85,6 +85,6 @@ pub(super) fn join_by_text(folder: &Path, path: &Path) -> Option<PathBuf> {
     Some(joined)
 }
 
-fn is_in_work_tree(canonical_path: &Path, root: &Path) -> bool {
+fn is_under_root_and_outside_git_dir(canonical_path: &Path, root: &Path) -> bool {
     canonical_path.strip_prefix(root).is_ok_and(|below| !below.iter().any(|name| name.eq_ignore_ascii_case(".git")))
 }

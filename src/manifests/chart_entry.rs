@@ -25,27 +25,27 @@ impl ChartEntry {
         }
     }
 
-    pub(crate) fn list_lines(&self) -> Vec<String> {
+    pub(crate) fn to_toml_lines(&self) -> Vec<String> {
         let chart = match &self.name {
-            Some(name) => format!("name = {}", quote_toml(name)),
-            None => format!("path = {}", quote_toml(&self.path)),
+            Some(name) => format!("name = {}", quote_toml_string(name)),
+            None => format!("path = {}", quote_toml_string(&self.path)),
         };
         let mut lines = vec!["[[chart]]".to_owned(), chart];
         for (key, texts) in [("values", &self.values), ("set", &self.set)] {
             if !texts.is_empty() {
-                let quoted: Vec<String> = texts.iter().map(|text| quote_toml(text)).collect();
+                let quoted: Vec<String> = texts.iter().map(|text| quote_toml_string(text)).collect();
                 lines.push(format!("{key} = [{}]", quoted.join(", ")));
             }
         }
         lines
     }
 
-    pub(crate) fn advise(&self) -> String {
-        format!("write the lines `{}` in plimsoll.toml", self.list_lines().join("`, `"))
+    pub(crate) fn format_advice_to_add_entry(&self) -> String {
+        format!("write the lines `{}` in plimsoll.toml", self.to_toml_lines().join("`, `"))
     }
 }
 
 /// Quotes a string for TOML and YAML. Both accept JSON's string syntax, except for an unescaped DEL character.
-pub(crate) fn quote_toml(text: &str) -> String {
+pub(crate) fn quote_toml_string(text: &str) -> String {
     Value::from(text).to_string().replace('\x7f', "\\u007f")
 }

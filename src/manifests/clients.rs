@@ -3,18 +3,21 @@
 
 use serde_json::Value;
 
-use super::document::{Document, hash_labels};
+use super::document::{ManifestDocument, hash_each_label};
 use crate::kubernetes::{NamedClient, service_selects_labels};
 
-pub(super) fn read_client<'a>(workload: &Document, services: impl Iterator<Item = &'a Document>) -> NamedClient {
-    let mut named = workload.read_client();
+pub(super) fn read_client_with_proxy_services<'a>(
+    workload: &ManifestDocument,
+    services: impl Iterator<Item = &'a ManifestDocument>,
+) -> NamedClient {
+    let mut named = workload.read_as_redis_client();
     let Some(proxy) = &mut named.client.proxy else { return named };
-    let labels = hash_labels(&Value::Object(proxy.pod_labels.clone()), "");
+    let labels = hash_each_label(&Value::Object(proxy.pod_labels.clone()), "");
     for service in services {
         // Compare the label hashes first, so that most Services need not be parsed again.
         if service.name.namespace == workload.name.namespace
-            && service.selector.iter().all(|label| labels.contains(label))
-            && service_selects_labels(&service.peek(), Some(&proxy.pod_labels))
+            && service.selector_hashes.iter().all(|label| labels.contains(label))
+            && service_selects_labels(&service.load_object_without_caching(), Some(&proxy.pod_labels))
         {
             proxy.services.push(service.name.name.clone());
         }

@@ -8,20 +8,20 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde_json::{Map, Value};
 
-use super::read_bounded::{read_file, read_range};
+use super::read_bounded::{read_byte_range, read_file};
 use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json, parse_object};
 use crate::patch::plan;
-use crate::yaml::{Diagnostic, ItemRange, Part, Path, Position, Span, decode, read_part};
+use crate::yaml::{Diagnostic, DocumentRange, ItemRange, Path, Position, Span, decode_file, parse_document};
 
 /// The placeholder file name of objects that were read from a cluster.
-pub(super) static CLUSTER: LazyLock<Arc<str>> = LazyLock::new(|| Arc::from("the cluster"));
+pub(super) static CLUSTER_FILE_NAME: LazyLock<Arc<str>> = LazyLock::new(|| Arc::from("the cluster"));
 
 /// The prefix of the YAML comment that records which of a Kustomize overlay's `helmCharts` rendered an object.
-pub(super) const CHART_NUMBER: &str = "# plimsoll chart: ";
+pub(super) const CHART_NUMBER_PREFIX: &str = "# plimsoll chart: ";
 
 /// One Kubernetes object from a manifest or a cluster, with the location from which it can be read again.
 #[derive(Debug, Clone)]
-pub(crate) struct Document {
+pub(crate) struct ManifestDocument {
     /// The name of the file as the user gave it, or [`super::read::STDIN`].
     pub(crate) file: Arc<str>,
     /// The line of the file on which the YAML document starts, counted from 1.
@@ -33,32 +33,32 @@ pub(crate) struct Document {
     /// True if API servers still serve the `apiVersion` in which the object was written.
     pub(super) is_served: bool,
     /// True if a changed file affects the object, under `--changed` or `--before`.
-    pub(super) is_reached: bool,
+    pub(super) is_affected_by_change: bool,
     /// The parsed object. If the object was not kept in memory, this is empty until first use.
     pub(super) value: OnceLock<Arc<Value>>,
     /// The hashes of a Service's selector labels, set only if the parsed Service was not kept in memory.
-    pub(super) selector: Box<[u64]>,
+    pub(super) selector_hashes: Box<[u64]>,
     /// A workload's connections as a client, set only if the parsed workload was not kept in memory.
     pub(super) client: Option<Box<ClientFacts>>,
     /// The file or text from which the object was read.
-    pub(super) source: Arc<Source>,
+    pub(super) source: Arc<DocumentSource>,
     /// The byte range of the object's YAML document within `source`.
-    pub(super) part: Part,
+    pub(super) part: DocumentRange,
     /// The path of the object within its YAML document, such as `items[3]` in a List.
     pub(super) path: Path,
 }
 
 /// The storage from which the text of a document can be read again.
 #[derive(Debug)]
-pub(crate) enum Source {
+pub(crate) enum DocumentSource {
     /// A file on disk.
     File(PathBuf),
     /// Bytes that are already in memory.
-    Held(Arc<[u8]>),
+    Bytes(Arc<[u8]>),
     /// The decoded text of standard input or of a large file.
     Text(String),
     /// One object of a cluster as JSON text, which takes a tenth of the memory of the parsed object.
-    Packed(Box<str>),
+    ClusterJson(Box<str>),
     /// One item of a large List. The document's `part` and `path` are relative to the start of the item.
     Item(Box<ListItem>),
 }
@@ -66,195 +66,196 @@ pub(crate) enum Source {
 /// The location of one item within the text of a Kubernetes List.
 #[derive(Debug)]
 pub(crate) struct ListItem {
-    pub(super) whole: Arc<Source>,
+    pub(super) list_source: Arc<DocumentSource>,
     pub(super) range: ItemRange,
     /// The line on which the List's YAML document begins.
     pub(super) list_line: usize,
     pub(super) index: usize,
 }
 
-impl Source {
+impl DocumentSource {
     /// Returns the source's text as UTF-8 bytes; empty if the file can no longer be read.
-    pub(super) fn read(&self) -> Cow<'_, [u8]> {
+    pub(super) fn read_all_bytes(&self) -> Cow<'_, [u8]> {
         match self {
-            Self::Held(bytes) => Cow::Borrowed(bytes),
+            Self::Bytes(bytes) => Cow::Borrowed(bytes),
             Self::Text(text) => Cow::Borrowed(text.as_bytes()),
-            Self::Packed(text) => Cow::Borrowed(text.as_bytes()),
+            Self::ClusterJson(text) => Cow::Borrowed(text.as_bytes()),
             Self::File(path) => {
-                let decoded = read_file(path).ok().and_then(|bytes| decode(bytes).ok());
+                let decoded = read_file(path).ok().and_then(|bytes| decode_file(bytes).ok());
                 Cow::Owned(decoded.map(|(text, _)| text.into_bytes()).unwrap_or_default())
             }
-            Self::Item(item) => item.whole.read_item(item.range),
+            Self::Item(item) => item.list_source.read_list_item(item.range),
         }
     }
 
     /// Returns the text of one item of a Kubernetes List in this source.
-    pub(super) fn read_item(&self, item: ItemRange) -> Cow<'_, [u8]> {
+    pub(super) fn read_list_item(&self, item: ItemRange) -> Cow<'_, [u8]> {
         let range = item.start.byte..item.end;
         match self {
-            Self::File(path) => Cow::Owned(read_range(path, range).unwrap_or_default()),
-            _ => Cow::Borrowed(self.held_text().and_then(|text| text.as_bytes().get(range)).unwrap_or_default()),
+            Self::File(path) => Cow::Owned(read_byte_range(path, range).unwrap_or_default()),
+            _ => Cow::Borrowed(self.in_memory_text().and_then(|text| text.as_bytes().get(range)).unwrap_or_default()),
         }
     }
 
     /// Returns the original text of the whole file, if that text is in memory.
-    pub(super) fn held_text(&self) -> Option<&str> {
+    pub(super) fn in_memory_text(&self) -> Option<&str> {
         match self {
-            Self::Held(bytes) => str::from_utf8(bytes).ok(),
+            Self::Bytes(bytes) => str::from_utf8(bytes).ok(),
             Self::Text(text) => Some(text),
-            Self::Item(item) => item.whole.held_text(),
-            Self::File(_) | Self::Packed(_) => None,
+            Self::Item(item) => item.list_source.in_memory_text(),
+            Self::File(_) | Self::ClusterJson(_) => None,
         }
     }
 
     /// Returns the position in the file at which this source's text starts. Only a List item starts after the
     /// beginning.
-    pub(super) fn start(&self) -> Position {
+    pub(super) fn start_position_in_file(&self) -> Position {
         if let Self::Item(item) = self { item.range.start } else { Position::START }
     }
 }
 
-impl Document {
+impl ManifestDocument {
     /// Creates a document for an object that was read from a cluster and so has no file.
-    pub(super) fn of_cluster(object: Arc<Value>) -> Self {
-        static NO_TEXT: LazyLock<Arc<Source>> = LazyLock::new(|| Arc::new(Source::Held(Arc::default())));
+    pub(super) fn from_cluster_object(object: Arc<Value>) -> Self {
+        static NO_TEXT: LazyLock<Arc<DocumentSource>> =
+            LazyLock::new(|| Arc::new(DocumentSource::Bytes(Arc::default())));
         Self {
-            file: Arc::clone(&CLUSTER),
+            file: Arc::clone(&CLUSTER_FILE_NAME),
             line: 1,
             name: ObjectRef::of(&object),
             is_named: true,
             is_served: true,
-            is_reached: false,
+            is_affected_by_change: false,
             value: OnceLock::from(object),
-            selector: Box::default(),
+            selector_hashes: Box::default(),
             client: None,
             source: Arc::clone(&NO_TEXT),
-            part: Part { start: 0, end: 0, line: 1 },
+            part: DocumentRange { start: 0, end: 0, line: 1 },
             path: Path::default(),
         }
     }
 
     /// Creates a document that stores a cluster's object as JSON text, and parses the text again on demand.
-    pub(crate) fn packed(object: Arc<Value>) -> Self {
-        let mut document = Self::of_cluster(object);
-        document.unfold_plan();
-        if let Ok(text) = serde_json::to_string(&**document.value()) {
-            document.source = Arc::new(Source::Packed(text.as_str().into()));
-            document.forget_tree();
+    pub(crate) fn from_cluster_object_stored_as_json(object: Arc<Value>) -> Self {
+        let mut document = Self::from_cluster_object(object);
+        document.expand_plan_into_pod_template();
+        if let Ok(text) = serde_json::to_string(&**document.load_object()) {
+            document.source = Arc::new(DocumentSource::ClusterJson(text.as_str().into()));
+            document.free_parsed_object();
         }
         document
     }
 
     /// Frees the parsed object if the document also stores the object as JSON text.
-    pub(super) fn forget_tree(&mut self) {
-        if self.value.get().is_some() && matches!(*self.source, Source::Packed(_)) {
+    pub(super) fn free_parsed_object(&mut self) {
+        if self.value.get().is_some() && matches!(*self.source, DocumentSource::ClusterJson(_)) {
             self.value.take();
         }
     }
 
     /// Returns true if the whole object is in memory, parsed or as JSON text, and false if only its name is.
-    pub(super) fn is_kept(&self) -> bool {
-        self.value.get().is_some() || matches!(*self.source, Source::Packed(_))
+    pub(super) fn is_object_in_memory(&self) -> bool {
+        self.value.get().is_some() || matches!(*self.source, DocumentSource::ClusterJson(_))
     }
 
     /// Returns the parsed object, reading and caching it if needed; JSON null if the object is no longer in its file.
-    pub(crate) fn value(&self) -> &Arc<Value> {
-        self.value.get_or_init(|| Arc::new(self.read_again()))
+    pub(crate) fn load_object(&self) -> &Arc<Value> {
+        self.value.get_or_init(|| Arc::new(self.reparse_object_from_source()))
     }
 
     /// Returns the parsed object. If the object has to be read again, the result is not cached.
-    pub(crate) fn peek(&self) -> Arc<Value> {
-        self.value.get().map_or_else(|| Arc::new(self.read_again()), Arc::clone)
+    pub(crate) fn load_object_without_caching(&self) -> Arc<Value> {
+        self.value.get().map_or_else(|| Arc::new(self.reparse_object_from_source()), Arc::clone)
     }
 
     /// Reads the connections that a workload or CronJob makes as a client.
-    pub(super) fn read_client(&self) -> NamedClient {
+    pub(super) fn read_as_redis_client(&self) -> NamedClient {
         match &self.client {
             Some(client) => NamedClient { name: self.name.clone(), client: ClientFacts::clone(client) },
-            None => NamedClient::from_workload_or_summary(&self.peek()),
+            None => NamedClient::from_workload_or_summary(&self.load_object_without_caching()),
         }
     }
 
     /// Consumes the document and returns the parsed object.
-    pub(crate) fn into_value(mut self) -> Arc<Value> {
-        self.value.take().unwrap_or_else(|| Arc::new(self.read_again()))
+    pub(crate) fn into_object(mut self) -> Arc<Value> {
+        self.value.take().unwrap_or_else(|| Arc::new(self.reparse_object_from_source()))
     }
 
     /// Returns the line on which the object's YAML document starts, and the object's path within that document.
-    pub(crate) fn address(&self) -> (usize, Path) {
+    pub(crate) fn start_line_and_yaml_path(&self) -> (usize, Path) {
         match &*self.source {
-            Source::Item(item) => (item.list_line, Path::root("items").index(item.index)),
+            DocumentSource::Item(item) => (item.list_line, Path::root("items").index(item.index)),
             _ => (self.part.line, self.path.clone()),
         }
     }
 
     /// Returns the template path from Helm's `# Source:` comment above the object, such as
     /// `shop/charts/redis/templates/a.yaml`.
-    pub(crate) fn find_template(&self) -> Option<String> {
-        self.find_comment("# Source: ")
+    pub(crate) fn find_helm_template_path(&self) -> Option<String> {
+        self.find_comment_after_prefix("# Source: ")
     }
 
     /// Returns the number of the chart that rendered the object, among the `helmCharts` of its Kustomize overlay.
-    pub(crate) fn find_chart_number(&self) -> Option<usize> {
-        self.find_comment(CHART_NUMBER)?.parse().ok()
+    pub(crate) fn find_kustomize_chart_number(&self) -> Option<usize> {
+        self.find_comment_after_prefix(CHART_NUMBER_PREFIX)?.parse().ok()
     }
 
-    fn find_comment(&self, prefix: &str) -> Option<String> {
-        let bytes = self.source.read();
-        let text = std::str::from_utf8(self.part.slice(&bytes)).ok()?;
+    fn find_comment_after_prefix(&self, prefix: &str) -> Option<String> {
+        let bytes = self.source.read_all_bytes();
+        let text = std::str::from_utf8(self.part.slice_of_file(&bytes)).ok()?;
         text.lines().find_map(|line| line.strip_prefix(prefix)).map(|rest| rest.trim().to_owned())
     }
 
-    fn read_again(&self) -> Value {
-        if let Source::Packed(text) = &*self.source {
+    fn reparse_object_from_source(&self) -> Value {
+        if let DocumentSource::ClusterJson(text) = &*self.source {
             return parse_object(text).unwrap_or_default();
         }
 
-        let mut items = read_part(&self.file, &self.source.read(), self.part).items;
+        let mut items = parse_document(&self.file, &self.source.read_all_bytes(), self.part).items;
         let Some(mut item) = items.pop().filter(|item| items.is_empty() && item.path == self.path) else {
             return Value::Null;
         };
-        upgrade_version(&mut item.value);
-        put_into(&mut item.value, &self.name.namespace);
+        upgrade_removed_api_version(&mut item.value);
+        set_namespace(&mut item.value, &self.name.namespace);
         if ObjectRef::of(&item.value) == self.name { item.value } else { Value::Null }
     }
 
     /// Expands a stored workload's plan annotation into its Pod template, so that the template matches the running
     /// Pods.
-    pub(super) fn unfold_plan(&mut self) {
+    pub(super) fn expand_plan_into_pod_template(&mut self) {
         if let Some(value) = self.value.get_mut().filter(|value| plan::has_plan(value)) {
             *value = plan::expand_plan_if_present(value);
         }
     }
 
     /// Assigns `namespace` to a namespaced object that has no namespace.
-    pub(super) fn put_into(&mut self, namespace: &str) {
+    pub(super) fn set_namespace_if_missing(&mut self, namespace: &str) {
         if !self.name.namespace.is_empty() || Kind::of(&self.name).is_some_and(|kind| !kind.namespaced) {
             return;
         }
         namespace.clone_into(&mut self.name.namespace);
         self.client.take_if(|client| !client.mentions.is_empty()); // The cached client's hosts depend on the namespace.
         if let Some(value) = self.value.get_mut() {
-            put_into(Arc::make_mut(value), namespace);
+            set_namespace(Arc::make_mut(value), namespace);
         }
     }
 
     /// Creates a diagnostic that points to the start of this document.
-    pub(super) fn diagnostic(&self, message: String) -> Diagnostic {
+    pub(super) fn make_diagnostic_at_start(&self, message: String) -> Diagnostic {
         let start = Position { line: self.line, column: 1, byte: self.part.start };
-        Diagnostic { message, ..Diagnostic::default() }.with_location(&self.file, Span::at(start))
+        Diagnostic { message, ..Diagnostic::default() }.with_location(&self.file, Span::empty_at(start))
     }
 }
 
 /// Returns a hash of each key-value pair in the label map at a JSON pointer.
-pub(super) fn hash_labels(object: &Value, json_pointer: &str) -> Box<[u64]> {
+pub(super) fn hash_each_label(object: &Value, json_pointer: &str) -> Box<[u64]> {
     let labels = json::at(object, json_pointer).and_then(Value::as_object).into_iter().flatten();
     let hasher = BuildHasherDefault::<DefaultHasher>::default();
     labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
 /// Replaces an `apiVersion` that is no longer served with its successor.
-pub(super) fn upgrade_version(object: &mut Value) {
+pub(super) fn upgrade_removed_api_version(object: &mut Value) {
     let ObjectRef { api_version, kind, .. } = ObjectRef::of(object);
     if let Some(version) = Kind::successor(&api_version, &kind)
         && let Some(fields) = object.as_object_mut()
@@ -263,7 +264,7 @@ pub(super) fn upgrade_version(object: &mut Value) {
     }
 }
 
-fn put_into(object: &mut Value, namespace: &str) {
+fn set_namespace(object: &mut Value, namespace: &str) {
     if namespace.is_empty() {
         return;
     }

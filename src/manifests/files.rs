@@ -6,15 +6,15 @@ use std::fs::{self, DirEntry, FileType};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::boundary::Boundary;
-use super::excludes::{Excludes, GitIgnores};
+use super::boundary::PathBoundary;
+use super::excludes::{Excludes, GitIgnoreStack};
 use crate::kubernetes::has_redis_keyword;
 use crate::yaml::Diagnostic;
 
 /// The extensions of the files that are read when a folder is searched.
-const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+const MANIFEST_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 /// The file extensions of helmfile and Terraform.
-const TOOL_ENDINGS: [&str; 3] = ["gotmpl", "tf", "tofu"];
+const TOOL_EXTENSIONS: [&str; 3] = ["gotmpl", "tf", "tofu"];
 /// The file names under which Kustomize looks for a kustomization.
 pub(super) const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The file that makes a folder a Helm chart.
@@ -24,7 +24,7 @@ const CHART_PARTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "cr
 
 /// The files and folders that a search found, sorted by name.
 #[derive(Default)]
-pub(super) struct Listing {
+pub(super) struct FileListing {
     pub(super) files: Vec<PathBuf>,
     /// The kustomization files, which are not listed in `files`.
     pub(super) kustomizations: Vec<PathBuf>,
@@ -35,71 +35,80 @@ pub(super) struct Listing {
     /// The files that are not read, because their extension belongs to neither a manifest, helmfile nor Terraform.
     pub(super) unread_files: Vec<PathBuf>,
     /// The test-data and archived folders that were skipped because they are not deployed.
-    pub(super) undeployed: Vec<PathBuf>,
+    pub(super) undeployed_folders: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
     /// A diagnostic for each symlink that leads out of the repository and whose target may define a Redis.
-    pub(super) links_out: Vec<Diagnostic>,
+    pub(super) escaping_symlinks: Vec<Diagnostic>,
 }
 
 /// Lists `path` itself if it is a file, or else all manifest files under it, sorted. Hidden entries are skipped,
 /// symlinks are followed, and no folder is read twice. Also returns a diagnostic for each entry that can't be read.
-pub(crate) fn list_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
-    let listing = Walk::default().run(path);
+pub(crate) fn list_manifest_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
+    let listing = FolderWalk::default().list_files_under(path);
     (listing.files, listing.errors)
 }
 
 /// Searches like [`list_manifest_files`], but skips excluded and git-ignored entries, and symlinks that leave the
 /// boundary. With `separates_charts_and_overlays`, Helm charts and kustomizations are listed separately.
-pub(super) fn search(
+pub(super) fn search_for_manifests(
     path: &Path,
     excludes: &Excludes,
-    boundary: &Boundary,
+    boundary: &PathBoundary,
     separates_charts_and_overlays: bool,
-) -> Listing {
+) -> FileListing {
     let root = fs::canonicalize(path).unwrap_or_default();
     let is_folder = root.is_dir();
-    if excludes.has_named(&root, is_folder) {
-        return Listing::default();
+    if excludes.excludes_user_named_path(&root, is_folder) {
+        return FileListing::default();
     }
-    let ignores = if is_folder { GitIgnores::above(&root, excludes) } else { None };
+    let ignores = if is_folder { GitIgnoreStack::read_from_parent_folders(&root, excludes) } else { None };
     let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
-    Walk { root, excludes, boundary: Some(boundary), ignores, separates_charts_and_overlays, ..Walk::default() }
-        .run(path)
+    FolderWalk {
+        root,
+        excludes,
+        boundary: Some(boundary),
+        ignores,
+        separates_charts_and_overlays,
+        ..FolderWalk::default()
+    }
+    .list_files_under(path)
 }
 
 #[derive(Default)]
-struct Walk<'a> {
-    listing: Listing,
+struct FolderWalk<'a> {
+    listing: FileListing,
     /// The canonical paths of the folders already visited. This prevents a loop through a symlink to a parent folder.
-    entered: BTreeSet<PathBuf>,
+    visited_folders: BTreeSet<PathBuf>,
     root: PathBuf,
     excludes: Option<&'a Excludes>,
-    boundary: Option<&'a Boundary>,
-    ignores: Option<GitIgnores>,
-    finds_sources: bool,
+    boundary: Option<&'a PathBoundary>,
+    ignores: Option<GitIgnoreStack>,
+    separates_charts_and_overlays: bool,
 }
 
-impl Walk<'_> {
-    fn run(mut self, path: &Path) -> Listing {
+impl FolderWalk<'_> {
+    fn list_files_under(mut self, path: &Path) -> FileListing {
         match fs::metadata(path) {
             Ok(metadata) if metadata.is_dir() => match fs::canonicalize(path) {
-                Ok(real) => self.folder(path, &real),
-                Err(error) => self.listing.errors.push(diagnostic(path, &error)),
+                Ok(real) => self.visit_folder(path, &real),
+                Err(error) => self.listing.errors.push(make_io_error_diagnostic(path, &error)),
             },
-            Ok(_) if self.finds_sources && path.ends_with(CHART) => self.listing.charts.push(folder_of(path)),
+            Ok(_) if self.separates_charts_and_overlays && path.ends_with(CHART) => {
+                self.listing.charts.push(parent_folder(path))
+            }
             Ok(_) if self.is_kustomization(path) => self.listing.kustomizations.push(path.to_owned()),
             Ok(_) => self.listing.files.push(path.to_owned()),
-            Err(error) => self.listing.errors.push(diagnostic(path, &error)),
+            Err(error) => self.listing.errors.push(make_io_error_diagnostic(path, &error)),
         }
         self.listing
     }
 
-    fn folder(&mut self, folder: &Path, canonical_folder: &Path) {
+    fn visit_folder(&mut self, folder: &Path, canonical_folder: &Path) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries,
-            Err(error) => return self.listing.errors.push(diagnostic(folder, &error)),
+            Err(error) => return self.listing.errors.push(make_io_error_diagnostic(folder, &error)),
         };
-        if !self.entered.insert(canonical_folder.to_owned()) {
+        if !self.visited_folders.insert(canonical_folder.to_owned()) {
             return;
         }
         let mut visible_entries: Vec<DirEntry> = Vec::new();
@@ -109,10 +118,10 @@ impl Walk<'_> {
             match entry.map(|entry| (entry.file_name(), entry)) {
                 Ok((name, _)) if name.as_encoded_bytes().starts_with(b".") => has_ignores |= name == ".gitignore",
                 Ok((name, entry)) => {
-                    is_chart |= self.finds_sources && name == CHART;
+                    is_chart |= self.separates_charts_and_overlays && name == CHART;
                     visible_entries.push(entry);
                 }
-                Err(error) => self.listing.errors.push(diagnostic(folder, &error)),
+                Err(error) => self.listing.errors.push(make_io_error_diagnostic(folder, &error)),
             }
         }
         if is_chart && !self.is_excluded(canonical_folder, OsStr::new(CHART), false) {
@@ -121,21 +130,22 @@ impl Walk<'_> {
         visible_entries.retain(|entry| !is_chart || !CHART_PARTS.iter().any(|part| entry.file_name() == *part));
         visible_entries.sort_by_cached_key(DirEntry::file_name);
         if has_ignores && let Some(ignores) = &mut self.ignores {
-            ignores.push(canonical_folder, ".gitignore");
+            ignores.push_ignore_file(canonical_folder, ".gitignore");
         }
         for entry in visible_entries {
-            self.entry(&entry, canonical_folder);
+            self.visit_entry(&entry, canonical_folder);
         }
         if has_ignores && let Some(ignores) = &mut self.ignores {
-            ignores.pop();
+            ignores.pop_ignore_file();
         }
     }
 
     /// Adds a directory entry to the listing. Only symlinks cost an extra `stat` call, because there may be very many
     /// files.
-    fn entry(&mut self, entry: &DirEntry, canonical_parent: &Path) {
+    fn visit_entry(&mut self, entry: &DirEntry, canonical_parent: &Path) {
         let path = entry.path();
-        let is_manifest = path.extension().and_then(OsStr::to_str).is_some_and(|ending| ENDINGS.contains(&ending));
+        let is_manifest =
+            path.extension().and_then(OsStr::to_str).is_some_and(|ending| MANIFEST_EXTENSIONS.contains(&ending));
         let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
         let kind = if is_link { fs::metadata(&path).map(|metadata| metadata.file_type()) } else { entry.file_type() };
         let is_folder = kind.as_ref().is_ok_and(FileType::is_dir);
@@ -143,67 +153,79 @@ impl Walk<'_> {
             return;
         }
         let is_wanted = if is_folder {
-            !self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&canonical_parent.join(entry.file_name())))
+            !self
+                .ignores
+                .as_ref()
+                .is_some_and(|ignores| ignores.ignores_folder(&canonical_parent.join(entry.file_name())))
         } else {
             is_manifest || self.is_kustomization(&path)
         };
         if !is_wanted {
             if !is_link && !is_folder {
                 let is_of_tool =
-                    path.extension().is_some_and(|extension| TOOL_ENDINGS.iter().any(|ending| extension == *ending));
+                    path.extension().is_some_and(|extension| TOOL_EXTENSIONS.iter().any(|ending| extension == *ending));
                 let list = if is_of_tool { &mut self.listing.tool_files } else { &mut self.listing.unread_files };
                 list.push(path);
             }
             return;
         }
         if is_folder
-            && self.excludes.is_some_and(|excludes| excludes.is_undeployed(&canonical_parent.join(entry.file_name())))
+            && self.excludes.is_some_and(|excludes| {
+                excludes.is_skipped_test_or_archive_folder(&canonical_parent.join(entry.file_name()))
+            })
         {
-            return self.listing.undeployed.push(path);
+            return self.listing.undeployed_folders.push(path);
         }
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };
-        if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.holds(target)) {
+        if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.allows_canonical_path(target))
+        {
             let link = Diagnostic::of_file(&path.display().to_string(), "this link leads out of the repository");
             let link = link.with_help("name its target on the command line too, or exclude it");
             let names = [entry.file_name(), target.unwrap_or_default().into_os_string()];
             let may_be_redis = !is_folder || names.iter().any(|name| has_redis_keyword(name.as_encoded_bytes()));
-            return if may_be_redis { self.listing.links_out.push(link) } else { self.listing.errors.push(link) };
+            return if may_be_redis {
+                self.listing.escaping_symlinks.push(link)
+            } else {
+                self.listing.errors.push(link)
+            };
         }
         match kind {
             Ok(_) if is_folder => {
-                self.folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())))
+                self.visit_folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())))
             }
             Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
             Ok(kind) if kind.is_file() => self.listing.files.push(path),
-            Err(error) if is_manifest => self.listing.errors.push(diagnostic(&path, &error)),
+            Err(error) if is_manifest => self.listing.errors.push(make_io_error_diagnostic(&path, &error)),
             Ok(_) | Err(_) => {}
         }
     }
 
     fn is_excluded(&self, folder: &Path, name: &OsStr, is_folder: bool) -> bool {
-        self.excludes.is_some_and(|excludes| excludes.has(&self.root, &folder.join(name), is_folder))
+        self.excludes
+            .is_some_and(|excludes| excludes.excludes_discovered_path(&self.root, &folder.join(name), is_folder))
     }
 
     fn is_kustomization(&self, path: &Path) -> bool {
-        self.finds_sources && path.file_name().is_some_and(|name| KUSTOMIZATIONS.iter().any(|known| name == *known))
+        self.separates_charts_and_overlays
+            && path.file_name().is_some_and(|name| KUSTOMIZATIONS.iter().any(|known| name == *known))
     }
 }
 
-pub(super) fn has_ending(path: &Path, extensions: &[&str]) -> bool {
+pub(super) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
     path.extension().is_some_and(|actual| extensions.iter().any(|extension| actual == *extension))
 }
 
 /// Returns the folder that contains a file; `.` for a file name without a folder.
-pub(crate) fn folder_of(file: &Path) -> PathBuf {
+pub(crate) fn parent_folder(file: &Path) -> PathBuf {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned()
 }
 
-fn diagnostic(path: &Path, error: &io::Error) -> Diagnostic {
-    Diagnostic::of_file(&path.display().to_string(), explain(error))
+fn make_io_error_diagnostic(path: &Path, error: &io::Error) -> Diagnostic {
+    Diagnostic::of_file(&path.display().to_string(), describe_io_error(error))
 }
 
 /// Formats the reason why a file can't be read. Common errors are phrased without the OS error number.
-pub(crate) fn explain(error: &io::Error) -> String {
+pub(crate) fn describe_io_error(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::NotFound => "there is no such file or folder".to_owned(),
         io::ErrorKind::PermissionDenied => "it may not be read by this user".to_owned(),

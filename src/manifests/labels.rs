@@ -11,21 +11,21 @@ use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
 /// Returns the name and the labels of a Namespace; `None` for any other object.
-pub(crate) fn namespace_labels(object: &Value) -> Option<(String, Labels)> {
+pub(crate) fn read_namespace_name_and_labels(object: &Value) -> Option<(String, Labels)> {
     let name = ObjectRef::of(object);
     let is_namespace = name.kind == "Namespace" && name.group().is_empty();
-    is_namespace.then(|| (name.name.clone(), with_name_label(&name.name, policy::labels_of(object))))
+    is_namespace.then(|| (name.name.clone(), add_namespace_name_label(&name.name, policy::labels_of(object))))
 }
 
 /// Returns `labels` plus `kubernetes.io/metadata.name`, which the API server adds to every namespace.
-pub(crate) fn with_name_label(namespace: &str, mut labels: Labels) -> Labels {
+pub(crate) fn add_namespace_name_label(namespace: &str, mut labels: Labels) -> Labels {
     labels.insert("kubernetes.io/metadata.name".to_owned(), namespace.to_owned());
     labels
 }
 
 /// Reports each policy that selects namespaces by labels that are not known, so that a different policy was applied. A
 /// policy is reported once for each namespace. Each workload comes with its file and its raw object.
-pub(crate) fn find_missing_labels<'a>(
+pub(crate) fn report_missing_namespace_labels<'a>(
     policies: &Policies,
     workloads: impl IntoIterator<Item = (&'a Arc<str>, &'a Workload, &'a Value)>,
 ) -> Vec<Diagnostic> {

@@ -5,29 +5,29 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::ManifestDocument;
 use crate::kubernetes::{Kind, Lookup, Seen, text_at};
 
 /// The objects of one Kubernetes kind, grouped by namespace.
-pub(super) struct Lists {
+pub(super) struct ObjectsByNamespace {
     kind: &'static Kind,
-    by_namespace: BTreeMap<String, List>,
+    by_namespace: BTreeMap<String, NamespaceObjects>,
 }
 
 #[derive(Default)]
-struct List {
+struct NamespaceObjects {
     /// The indices of the list's documents in the manifest set.
     positions: Vec<usize>,
     objects: OnceLock<Vec<Arc<Value>>>,
 }
 
-impl Lists {
+impl ObjectsByNamespace {
     pub(super) fn new(kind: &'static Kind) -> Self {
         Self { kind, by_namespace: BTreeMap::new() }
     }
 
     /// Adds a document to each namespace's list that it belongs to. `document_index` is its index in the manifest set.
-    pub(super) fn add_document(&mut self, document_index: usize, document: &Document) {
+    pub(super) fn add_document(&mut self, document_index: usize, document: &ManifestDocument) {
         for lookup in Lookup::list_lookups_containing(&document.name) {
             if let Lookup::All(kind, namespace) = lookup
                 && kind == self.kind
@@ -38,23 +38,27 @@ impl Lists {
     }
 
     /// Returns the objects in `namespace`. `documents` must be all documents of the manifest set.
-    pub(super) fn get(&self, namespace: &str, documents: &[Document]) -> Seen<&[Arc<Value>]> {
+    pub(super) fn get_objects_in_namespace(
+        &self,
+        namespace: &str,
+        documents: &[ManifestDocument],
+    ) -> Seen<&[Arc<Value>]> {
         let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
-        let objects = list.objects.get_or_init(|| self.read(list, documents));
+        let objects = list.objects.get_or_init(|| self.load_objects(list, documents));
         if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) }
     }
 
-    pub(super) fn forget_trees(&mut self) {
+    pub(super) fn free_parsed_objects(&mut self) {
         for list in self.by_namespace.values_mut() {
             list.objects.take();
         }
     }
 
-    fn read(&self, list: &List, documents: &[Document]) -> Vec<Arc<Value>> {
+    fn load_objects(&self, list: &NamespaceObjects, documents: &[ManifestDocument]) -> Vec<Arc<Value>> {
         let mut objects = Vec::with_capacity(list.positions.len());
         for document in list.positions.iter().filter_map(|position| documents.get(*position)) {
-            if !document.value().is_null() {
-                objects.push(Arc::clone(document.value()));
+            if !document.load_object().is_null() {
+                objects.push(Arc::clone(document.load_object()));
             }
         }
         if *self.kind == Kind::REDIS_CANDIDATES {

@@ -3,32 +3,34 @@
 
 use serde_json::Value;
 
-use super::workload::{ManifestWorkload, locate_in_manifests};
+use super::workload::{ManifestWorkload, locate_places_in_manifests};
 use crate::kubernetes::{Place, Pointer, array_at, text_at};
 use crate::yaml::Diagnostic;
 
 /// The valid fields of `resources` in a container or Pod (`ResourceRequirements` in the Kubernetes API reference).
-const FIELDS: [&str; 3] = ["limits", "requests", "claims"];
+const VALID_RESOURCES_FIELDS: [&str; 3] = ["limits", "requests", "claims"];
 /// The keys that belong inside `resources`, but are sometimes written next to it by mistake.
-const RESOURCE_FIELDS: [&str; 4] = ["limits", "requests", "memory", "cpu"];
+const KEYS_MISPLACED_BESIDE_RESOURCES: [&str; 4] = ["limits", "requests", "memory", "cpu"];
 
 /// Returns a diagnostic, with its source location, for each misplaced CPU or memory setting in the workloads.
-pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+pub(crate) fn find_misplaced_resource_fields(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut unlocated: Vec<(&ManifestWorkload, Place, Diagnostic)> = Vec::new();
     for workload in workloads {
-        for Misplaced { at, message, help } in find_in_template(workload.object(), &workload.workload.template) {
+        for MisplacedResourceField { at, message, help } in
+            find_misplaced_in_pod_template(workload.object(), &workload.workload.template)
+        {
             let message = format!("{}: {message}", workload.name());
             let diagnostic = Diagnostic { message, ..Diagnostic::default() }.with_help(help);
-            let place = workload.written_at(workload.workload.place(at));
+            let place = workload.to_place_in_written_object(workload.workload.place(at));
             // Several workloads of one custom resource may share a field, which is reported only once.
-            if workload.is_first() || unlocated.iter().all(|(_, known, _)| *known != place) {
+            if workload.is_plain_or_first_component() || unlocated.iter().all(|(_, known, _)| *known != place) {
                 unlocated.push((workload, place, diagnostic));
             }
         }
     }
     let places: Vec<(&ManifestWorkload, &Place)> =
         unlocated.iter().map(|(workload, place, _)| (*workload, place)).collect();
-    let locations = locate_in_manifests(&places);
+    let locations = locate_places_in_manifests(&places);
     let mut diagnostics = Vec::with_capacity(unlocated.len());
     for ((_, _, diagnostic), location) in unlocated.into_iter().zip(locations) {
         diagnostics.push(match location {
@@ -40,49 +42,58 @@ pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> 
 }
 
 /// A CPU or memory setting that is written where Kubernetes has no such field.
-struct Misplaced {
+struct MisplacedResourceField {
     at: Pointer,
     message: String,
     help: String,
 }
 
 /// Finds the misplaced CPU and memory settings of a Pod template.
-fn find_in_template(object: &Value, template: &Pointer) -> Vec<Misplaced> {
+fn find_misplaced_in_pod_template(object: &Value, template: &Pointer) -> Vec<MisplacedResourceField> {
     let spec = template.join("spec");
-    let mut misplaced = misplaced_in(object, &spec);
+    let mut misplaced = find_misplaced_in_container_or_pod(object, &spec);
     for field in ["containers", "initContainers"] {
         let at = spec.key(field);
         for index in 0..array_at(object, at.as_str()).len() {
-            misplaced.extend(misplaced_in(object, &at.key(index)));
+            misplaced.extend(find_misplaced_in_container_or_pod(object, &at.key(index)));
         }
     }
     misplaced
 }
 
 /// Finds the misplaced CPU and memory settings of one container, or of the Pod spec itself.
-fn misplaced_in(object: &Value, owner_pointer: &Pointer) -> Vec<Misplaced> {
+fn find_misplaced_in_container_or_pod(object: &Value, owner_pointer: &Pointer) -> Vec<MisplacedResourceField> {
     let owner = match text_at(object, &format!("{owner_pointer}/name")) {
         "" => "the Pod".to_owned(),
         name => format!("container {name}"),
     };
     let mut misplaced = Vec::new();
-    for key in list_keys(object, owner_pointer).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
+    for key in list_keys_at(object, owner_pointer).filter(|key| KEYS_MISPLACED_BESIDE_RESOURCES.contains(&key.as_str()))
+    {
         let message = format!("`{key}` is not a field of {owner}");
-        misplaced.push(Misplaced { at: owner_pointer.key(key), message, help: suggest_place(key) });
+        misplaced.push(MisplacedResourceField {
+            at: owner_pointer.key(key),
+            message,
+            help: suggest_correct_resource_field(key),
+        });
     }
     let resources = owner_pointer.key("resources");
-    for key in list_keys(object, &resources).filter(|key| !FIELDS.contains(&key.as_str())) {
+    for key in list_keys_at(object, &resources).filter(|key| !VALID_RESOURCES_FIELDS.contains(&key.as_str())) {
         let message = format!("`resources.{key}` is not a field of {owner}");
-        misplaced.push(Misplaced { at: resources.key(key), message, help: suggest_place(key) });
+        misplaced.push(MisplacedResourceField {
+            at: resources.key(key),
+            message,
+            help: suggest_correct_resource_field(key),
+        });
     }
     misplaced
 }
 
-fn list_keys<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
+fn list_keys_at<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
     at.find(object).and_then(Value::as_object).into_iter().flat_map(|map| map.keys())
 }
 
-fn suggest_place(key: &str) -> String {
+fn suggest_correct_resource_field(key: &str) -> String {
     match key {
         "limit" | "request" => format!("write `{key}s`"),
         "limits" | "requests" => format!("write it under `resources`, as `resources.{key}`"),
@@ -101,7 +112,8 @@ mod tests {
         let fine = json!({"resources": {"limits": {"memory": "1Gi"}, "requests": {"cpu": "1"}, "claims": []}});
         let wrong = json!({"resources": {"memory": "1Gi", "limits": {}}, "cpu": "1"});
         let template = json!({"spec": {"containers": [fine, wrong], "initContainers": [wrong], "limits": {}}});
-        let found = find_in_template(&json!({"spec": {"template": template}}), &Pointer::new("/spec/template"));
+        let found =
+            find_misplaced_in_pod_template(&json!({"spec": {"template": template}}), &Pointer::new("/spec/template"));
         let found: Vec<&str> = found.iter().map(|misplaced| misplaced.at.as_str()).collect();
         let expected = [
             "/limits",

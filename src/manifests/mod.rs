@@ -43,44 +43,49 @@ mod unseen;
 mod workload;
 mod wrong_types;
 
-pub(crate) use self::base_checkout::{BaseCheckout, name_from_here};
-pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
-pub(crate) use self::chart_entry::{ChartEntry, quote_toml};
-pub(crate) use self::document::Document;
+pub(crate) use self::base_checkout::{BaseCheckout, make_relative_to_working_dir};
+pub(crate) use self::boundary::{PathBoundary, find_repository_root, find_symlink_leaving_repository};
+pub(crate) use self::chart_entry::{ChartEntry, quote_toml_string};
+pub(crate) use self::document::ManifestDocument;
 pub(crate) use self::excludes::Excludes;
-pub(crate) use self::files::folder_of;
-pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_label};
+pub(crate) use self::files::parent_folder;
+pub(crate) use self::labels::{
+    add_namespace_name_label, read_namespace_name_and_labels, report_missing_namespace_labels,
+};
 pub(crate) use self::locate::locate_places;
-pub(crate) use self::misplaced::find_misplaced;
-pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
-pub(crate) use self::purposes::is_declared_in;
+pub(crate) use self::misplaced::find_misplaced_resource_fields;
+pub(crate) use self::parallel::{count_finished_and_total_items, map_in_parallel, map_in_parallel_batches};
+pub(crate) use self::purposes::declaration_matches_any_workload;
 pub(crate) use self::read::{Manifests, STDIN};
-pub(crate) use self::read_bounded::{read_file, read_head, read_stdin, set_max_file_size};
+pub(crate) use self::read_bounded::{read_file, read_start_of_file, read_stdin, set_max_file_size};
 pub(crate) use self::render::{
-    Address, DeployedIgnores, Downloads, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
-    is_in_kustomization, read_project,
+    AffectedWorkloads, ChangedFiles, CoverageGap, SuggestedSetting, UnpairedValues, describe_skipped_folders,
+    find_deployed_sources, read_new_and_old_project,
 };
 pub(crate) use self::render::{
-    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm,
-    find_manifests_overlays_and_charts, list_sources, normalize,
-};
-pub(crate) use self::render::{
-    ChangedFiles, Gap, ReachedWorkloads, Settlement, UnpairedValues, find_deployed, name_undeployed, read_both,
+    Capabilities, ChartStore, Project, ProjectSources, RenderOptions, UserChartValues, find_all_as_plain_files,
+    find_manifests_overlays_and_charts, normalize_path, run_as_helm_wrapper_if_requested,
 };
 pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
-pub(crate) use self::render::{InstalledRelease, Owner, Owners};
-pub(crate) use self::repository::complete_policies;
-pub(crate) use self::resource::has_resource;
-pub(crate) use self::set::{DocumentId, ManifestSet};
-pub(crate) use self::subchart::list_subcharts;
-pub(crate) use self::test_data::is_test_data;
-pub(crate) use self::unjudged::name_unjudged;
-pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
-pub(crate) use self::unseen::Unseen;
-pub(crate) use self::workload::{
-    ManifestWorkload, find_labels_to_give, judge_workloads, locate_in_manifests, locate_values_in_manifests,
+pub(crate) use self::render::{
+    DeployedIgnores, DocumentKeyPath, DownloadSettings, DraftFiles, FragmentKind, KustomizeOverlay, OverlayFragment,
+    OverlayFragments, PatchList, ProjectOverlays, YamlAddress, is_flux_kustomization_or_application,
+    is_listed_by_nearby_kustomization, read_project,
 };
-pub(crate) use self::wrong_types::find_wrong_types;
+pub(crate) use self::render::{DeployingObject, DeployingObjects, InstalledRelease};
+pub(crate) use self::repository::add_repository_facts_to_policies;
+pub(crate) use self::resource::is_owning_resource_in_inventory;
+pub(crate) use self::set::{DocumentId, ManifestSet};
+pub(crate) use self::subchart::list_subcharts_in_template_path;
+pub(crate) use self::test_data::is_test_data_folder;
+pub(crate) use self::unjudged::describe_unjudged_objects;
+pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
+pub(crate) use self::unseen::UnseenClusterObjects;
+pub(crate) use self::workload::{
+    ManifestWorkload, judge_workloads, locate_places_in_manifests, locate_values_in_manifests,
+    report_namespace_labels_missing_for_workloads,
+};
+pub(crate) use self::wrong_types::report_non_string_values;
 
 #[cfg(test)]
 mod tests;

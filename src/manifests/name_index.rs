@@ -23,14 +23,14 @@ impl NameIndex {
     }
 
     /// Returns the positions of the objects that may have this name, in ascending order.
-    pub(super) fn find_candidates(&self, name: &ObjectRef) -> impl Iterator<Item = usize> {
+    pub(super) fn find_positions_by_name_hash(&self, name: &ObjectRef) -> impl Iterator<Item = usize> {
         let wanted = self.hasher.hash_one(name);
         let start = self.entries.partition_point(|(hash, _)| *hash < wanted);
         self.entries.iter().skip(start).map_while(move |(hash, position)| (*hash == wanted).then_some(*position))
     }
 
     /// Returns the positions of the objects whose name has the same hash as another object's name.
-    pub(super) fn find_shared(&self) -> BTreeSet<usize> {
+    pub(super) fn find_positions_with_duplicate_hash(&self) -> BTreeSet<usize> {
         let groups = self.entries.chunk_by(|(first_hash, _), (second_hash, _)| first_hash == second_hash);
         groups.filter(|group| group.len() > 1).flatten().map(|(_, position)| *position).collect()
     }
@@ -38,18 +38,18 @@ impl NameIndex {
 
 /// An index for names that several documents share. It records the last such document in each file, under each folder,
 /// and overall.
-pub(super) struct NamesakeIndex {
+pub(super) struct DuplicateNameIndex {
     hasher: RandomState,
     /// The position of the last document for each hash of a name and a scope (a file, a folder or everything).
     last: HashMap<u64, usize>,
 }
 
-impl NamesakeIndex {
+impl DuplicateNameIndex {
     /// Builds the index from the position, name and file of each document, given in document order.
     pub(super) fn new<'a>(documents: impl Iterator<Item = (usize, &'a ObjectRef, &'a str)>) -> Self {
         let mut index = Self { hasher: RandomState::new(), last: HashMap::new() };
         for (position, name, file) in documents {
-            for scope in list_scopes(file) {
+            for scope in list_file_and_parent_folders(file) {
                 index.last.insert(index.hasher.hash_one((name, scope)), position);
             }
         }
@@ -58,13 +58,14 @@ impl NamesakeIndex {
 
     /// Returns the positions of documents that may have this name, nearest to `file` first: at most one for the file,
     /// one for each parent folder, and one overall.
-    pub(super) fn find_near(&self, name: &ObjectRef, file: &str) -> impl Iterator<Item = usize> {
-        list_scopes(file).filter_map(move |scope| self.last.get(&self.hasher.hash_one((name, scope))).copied())
+    pub(super) fn find_positions_nearest_to_file(&self, name: &ObjectRef, file: &str) -> impl Iterator<Item = usize> {
+        list_file_and_parent_folders(file)
+            .filter_map(move |scope| self.last.get(&self.hasher.hash_one((name, scope))).copied())
     }
 }
 
 /// Lists `file`, then its parent folders from the innermost outwards, and finally `None`, which stands for all files.
-fn list_scopes(file: &str) -> impl Iterator<Item = Option<&str>> {
+fn list_file_and_parent_folders(file: &str) -> impl Iterator<Item = Option<&str>> {
     let folders = file.rmatch_indices('/').filter_map(|(at, _)| file.get(..=at));
     let here = (!file.contains('/')).then_some("");
     std::iter::once(file).chain(folders).chain(here).map(Some).chain([None])
@@ -79,8 +80,8 @@ mod tests {
         let name = ObjectRef::new("v1", "ConfigMap", "shop", "cart");
         for count in [10, 10_000] {
             let files: Vec<String> = (0..count).map(|number| format!("stages/{}/{number}.yaml", number / 2)).collect();
-            let index = NamesakeIndex::new(files.iter().enumerate().map(|(at, file)| (at, &name, file.as_str())));
-            let near = |file| index.find_near(&name, file).collect::<Vec<_>>();
+            let index = DuplicateNameIndex::new(files.iter().enumerate().map(|(at, file)| (at, &name, file.as_str())));
+            let near = |file| index.find_positions_nearest_to_file(&name, file).collect::<Vec<_>>();
             assert_eq!(near("stages/1/2.yaml"), [2, 3, count - 1, count - 1]);
             assert_eq!(near("stages/1/other.yaml"), [3, count - 1, count - 1]);
             assert_eq!(near("elsewhere.yaml"), [count - 1]);

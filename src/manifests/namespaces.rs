@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::ManifestDocument;
 use crate::kubernetes::{Kind, KindRole};
 use crate::yaml::Diagnostic;
 
 /// The grouping of documents that are assumed to be applied together.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Scope {
+enum DocumentGrouping {
     /// One file, or one chart as `helm template --output-dir` writes it.
     Rendering,
     /// One folder. This is weaker evidence, so only supporting objects such as ConfigMaps get a namespace, and only if
@@ -22,20 +22,20 @@ enum Scope {
 
 /// Maps an object's name, and then its kind, to the namespaces in which the object exists. An empty string means no
 /// namespace.
-type Homes<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
+type NamespacesByObject<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
 
 /// Gives objects without a namespace the namespace of their workloads, if that is unambiguous. Returns a note for each
 /// such assumption.
-pub(super) fn infer_namespaces(documents: &mut [Document]) -> Vec<Diagnostic> {
+pub(super) fn infer_missing_namespaces(documents: &mut [ManifestDocument]) -> Vec<Diagnostic> {
     let mut notes = Vec::new();
-    for scope in [Scope::Rendering, Scope::Folder] {
+    for scope in [DocumentGrouping::Rendering, DocumentGrouping::Folder] {
         if !documents.iter().any(lacks_namespace) || documents.iter().all(|document| document.name.namespace.is_empty())
         {
             break;
         }
-        for indices in scope.group(documents) {
-            let group: Vec<&Document> = indices.iter().filter_map(|index| documents.get(*index)).collect();
-            let Some(namespace) = find_namespace(&group, scope).map(str::to_owned) else { continue };
+        for indices in scope.list_groups_with_missing_namespace(documents) {
+            let group: Vec<&ManifestDocument> = indices.iter().filter_map(|index| documents.get(*index)).collect();
+            let Some(namespace) = infer_namespace_of_group(&group, scope).map(str::to_owned) else { continue };
             let in_namespace = group.iter().filter(|document| document.name.namespace == namespace);
             let taken: HashSet<(&str, &str)> =
                 in_namespace.map(|document| (&*document.name.kind, &*document.name.name)).collect();
@@ -50,11 +50,11 @@ pub(super) fn infer_namespaces(documents: &mut [Document]) -> Vec<Diagnostic> {
                     if moved.len() > 1 { format!(" and {} more name", moved.len() - 1) } else { " names".into() };
                 let message =
                     format!("{}{more} no namespace; assuming {namespace}, like the objects nearby", first.name);
-                first.diagnostic(message).with_help("`-n` sets another")
+                first.make_diagnostic_at_start(message).with_help("`-n` sets another")
             }));
             for index in moved {
                 if let Some(document) = documents.get_mut(index) {
-                    document.put_into(&namespace);
+                    document.set_namespace_if_missing(&namespace);
                 }
             }
         }
@@ -62,23 +62,23 @@ pub(super) fn infer_namespaces(documents: &mut [Document]) -> Vec<Diagnostic> {
     notes
 }
 
-impl Scope {
+impl DocumentGrouping {
     /// Groups the documents' indices by this scope, and returns only the groups in which some document lacks a
     /// namespace.
-    fn group(self, documents: &[Document]) -> Vec<Vec<usize>> {
+    fn list_groups_with_missing_namespace(self, documents: &[ManifestDocument]) -> Vec<Vec<usize>> {
         let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for document in documents.iter().filter(|document| lacks_namespace(document)) {
-            groups.entry(self.key(&document.file)).or_default();
+            groups.entry(self.group_key_for_file(&document.file)).or_default();
         }
         for (index, document) in documents.iter().enumerate() {
-            if let Some(group) = groups.get_mut(self.key(&document.file)) {
+            if let Some(group) = groups.get_mut(self.group_key_for_file(&document.file)) {
                 group.push(index);
             }
         }
         groups.into_values().collect()
     }
 
-    fn key(self, file: &str) -> &str {
+    fn group_key_for_file(self, file: &str) -> &str {
         match self {
             Self::Rendering => file.split_once("/templates/").map_or(file, |(chart, _)| chart),
             Self::Folder => file.rsplit_once('/').map_or("", |(folder, _)| folder),
@@ -86,14 +86,14 @@ impl Scope {
     }
 }
 
-fn lacks_namespace(document: &Document) -> bool {
+fn lacks_namespace(document: &ManifestDocument) -> bool {
     document.name.namespace.is_empty() && Kind::of(&document.name).is_some_and(|kind| kind.namespaced)
 }
 
 /// Returns the one namespace that would put a group's workloads together with the objects that they refer to; `None` if
 /// there is no single such namespace.
-fn find_namespace<'a>(group: &[&'a Document], scope: Scope) -> Option<&'a str> {
-    let (mut object_namespaces, mut workloads) = (Homes::new(), Vec::new());
+fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], scope: DocumentGrouping) -> Option<&'a str> {
+    let (mut object_namespaces, mut workloads) = (NamespacesByObject::new(), Vec::new());
     for document in group {
         let name = &document.name;
         match (Kind::of(name), document.value.get()) {
@@ -108,23 +108,23 @@ fn find_namespace<'a>(group: &[&'a Document], scope: Scope) -> Option<&'a str> {
     }
     let mut candidates = BTreeSet::new();
     for (namespace, object) in &workloads {
-        find_links(&mut candidates, &object_namespaces, namespace, object);
+        collect_namespaces_from_references(&mut candidates, &object_namespaces, namespace, object);
     }
     match scope {
-        Scope::Rendering if candidates.is_empty() => {
+        DocumentGrouping::Rendering if candidates.is_empty() => {
             candidates.extend(workloads.iter().map(|(namespace, _)| *namespace))
         }
-        Scope::Folder if workloads.iter().any(|(namespace, _)| namespace.is_empty()) => return None,
-        Scope::Rendering | Scope::Folder => {}
+        DocumentGrouping::Folder if workloads.iter().any(|(namespace, _)| namespace.is_empty()) => return None,
+        DocumentGrouping::Rendering | DocumentGrouping::Folder => {}
     }
     candidates.pop_first().filter(|namespace| candidates.is_empty() && !namespace.is_empty())
 }
 
 /// Searches a workload's `value` for names of other objects. If exactly one of the workload and such an object has a
 /// namespace, adds that namespace to `candidates`.
-fn find_links<'a>(
+fn collect_namespaces_from_references<'a>(
     candidates: &mut BTreeSet<&'a str>,
-    object_namespaces: &Homes<'a>,
+    object_namespaces: &NamespacesByObject<'a>,
     workload_namespace: &'a str,
     value: &Value,
 ) {
@@ -140,12 +140,12 @@ fn find_links<'a>(
         }
         Value::Array(items) => {
             for item in items {
-                find_links(candidates, object_namespaces, workload_namespace, item);
+                collect_namespaces_from_references(candidates, object_namespaces, workload_namespace, item);
             }
         }
         Value::Object(fields) => {
             for field in fields.values() {
-                find_links(candidates, object_namespaces, workload_namespace, field);
+                collect_namespaces_from_references(candidates, object_namespaces, workload_namespace, field);
             }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

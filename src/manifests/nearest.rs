@@ -5,99 +5,105 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::document::{Document, hash_labels};
-use super::set::{ManifestSet, folder};
+use super::document::{ManifestDocument, hash_each_label};
+use super::set::{ManifestSet, parent_folder_of_path};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, text_at};
 
 /// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
 /// file.
 #[derive(Clone, Copy)]
-pub(crate) struct NearestFirst<'a> {
+pub(crate) struct NearestFileInventory<'a> {
     set: &'a ManifestSet,
-    document: &'a Document,
+    document: &'a ManifestDocument,
 }
 
-impl<'a> NearestFirst<'a> {
+impl<'a> NearestFileInventory<'a> {
     /// Creates an inventory of `set` that prefers the objects nearest to the file of `document`.
-    pub(super) fn new(set: &'a ManifestSet, document: &'a Document) -> Self {
+    pub(super) fn new(set: &'a ManifestSet, document: &'a ManifestDocument) -> Self {
         Self { set, document }
     }
 
     /// Finds the nearest document with this name. The document's own name resolves to the document itself.
-    pub(super) fn find(&self, name: &ObjectRef) -> Option<&'a Document> {
+    pub(super) fn find_nearest_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
         if *name == self.document.name {
             return Some(self.document);
         }
-        self.set.find_nearest(name, &self.document.file)
+        self.set.find_document_nearest_to_file(name, &self.document.file)
     }
 
     /// Returns true if a single manifest defines all keys of a Secret. Returns false for a cluster dump, whose Secrets
     /// are never read.
-    fn is_only_source(&self, secret: &ObjectRef) -> bool {
-        let Some(nearest) = self.find(secret) else { return false };
-        let beside = self.set.named(secret).filter(|other| folder(&other.file) == folder(&nearest.file));
+    fn is_secret_defined_by_one_manifest(&self, secret: &ObjectRef) -> bool {
+        let Some(nearest) = self.find_nearest_document(secret) else { return false };
+        let beside = self
+            .set
+            .documents_named(secret)
+            .filter(|other| parent_folder_of_path(&other.file) == parent_folder_of_path(&nearest.file));
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
-        !self.is_of_cluster()
+        !self.is_from_cluster()
             && beside.take(2).count() == 1
             && !makers.any(|maker| {
-                maker.name.name == secret.name || text_at(maker.value(), "/spec/target/name") == secret.name
+                maker.name.name == secret.name || text_at(maker.load_object(), "/spec/target/name") == secret.name
             })
     }
 
     /// Finds a Secret in the document's namespace, or else the `SealedSecret` or `ExternalSecret` that creates the
     /// Secret.
-    pub(super) fn find_secret_source(&self, secret_name: &str) -> Option<&'a Document> {
+    pub(super) fn find_secret_or_its_generator(&self, secret_name: &str) -> Option<&'a ManifestDocument> {
         let namespace = &self.document.name.namespace;
-        if let Some(secret) = self.find(&ObjectRef::new("v1", "Secret", namespace, secret_name)) {
+        if let Some(secret) = self.find_nearest_document(&ObjectRef::new("v1", "Secret", namespace, secret_name)) {
             return Some(secret);
         }
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
         let maker = makers.find(|maker| {
             maker.name.namespace == *namespace
-                && (maker.name.name == secret_name || text_at(maker.value(), "/spec/target/name") == secret_name)
+                && (maker.name.name == secret_name || text_at(maker.load_object(), "/spec/target/name") == secret_name)
         })?;
-        self.find(&maker.name)
+        self.find_nearest_document(&maker.name)
     }
 
     /// Returns true if the set is incomplete and has no PodDisruptionBudget or NetworkPolicy that selects the
     /// document's Pods, so that a missing manifest might have one.
-    fn may_lack_selector(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
+    fn may_be_missing_pdb_or_network_policy(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
         let selector = match kind.name {
             "PodDisruptionBudget" if self.set.is_partial => "/spec/selector/matchLabels",
             "NetworkPolicy" if self.set.is_partial => "/spec/podSelector/matchLabels",
             _ => return false,
         };
-        let Seen::Found(objects) = self.set.list(kind, lookup) else { return true };
-        let labels = hash_labels(self.document.value(), "/spec/template/metadata/labels");
-        let selects = |object: &Arc<Value>| hash_labels(object, selector).iter().all(|label| labels.contains(label));
+        let Seen::Found(objects) = self.set.look_up_list(kind, lookup) else { return true };
+        let labels = hash_each_label(self.document.load_object(), "/spec/template/metadata/labels");
+        let selects =
+            |object: &Arc<Value>| hash_each_label(object, selector).iter().all(|label| labels.contains(label));
         !labels.is_empty() && !objects.iter().any(selects)
     }
 
     /// Returns the manifest set that contains the document.
-    pub(super) fn set(&self) -> &'a ManifestSet {
+    pub(super) fn manifest_set(&self) -> &'a ManifestSet {
         self.set
     }
 
     /// Returns true if the objects were read from a cluster, so that there is no manifest for the user to edit.
-    pub(super) fn is_of_cluster(&self) -> bool {
-        self.set.is_of_cluster()
+    pub(super) fn is_from_cluster(&self) -> bool {
+        self.set.is_from_cluster()
     }
 }
 
-impl Inventory for NearestFirst<'_> {
+impl Inventory for NearestFileInventory<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let name = match lookup {
-            Lookup::Object(name) if name.kind == "Secret" && !self.is_only_source(name) => {
+            Lookup::Object(name) if name.kind == "Secret" && !self.is_secret_defined_by_one_manifest(name) => {
                 return Seen::Unknown(lookup.needs());
             }
             Lookup::Object(name) => name,
             // Manifests have not been applied yet, so no Pods exist.
-            Lookup::Pods(_, _) => return self.set.not_found(lookup),
-            Lookup::All(kind, _) if self.may_lack_selector(kind, lookup) => return Seen::Unknown(lookup.needs()),
-            Lookup::All(kind, _) => return self.set.list(kind, lookup),
+            Lookup::Pods(_, _) => return self.set.result_for_missing_object(lookup),
+            Lookup::All(kind, _) if self.may_be_missing_pdb_or_network_policy(kind, lookup) => {
+                return Seen::Unknown(lookup.needs());
+            }
+            Lookup::All(kind, _) => return self.set.look_up_list(kind, lookup),
         };
-        match self.find(name).map(Document::value) {
-            None => self.set.not_found(lookup),
+        match self.find_nearest_document(name).map(ManifestDocument::load_object) {
+            None => self.set.result_for_missing_object(lookup),
             // The object has disappeared from its file since the file was first read.
             Some(value) if value.is_null() => Seen::Absent,
             Some(value) => Seen::Found(std::slice::from_ref(value)),

@@ -5,27 +5,27 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{self, Scope, ScopedJoinHandle};
 
 /// The stack size of a worker thread, in bytes. Parsing a deeply nested document needs a large stack.
-const STACK: usize = 8 << 20;
+const STACK_SIZE: usize = 8 << 20;
 /// The default number of consecutive items that a thread takes at once.
-const BATCH: usize = 16;
+const DEFAULT_BATCH_SIZE: usize = 16;
 
 /// The number of items that this process has finished. Only the progress bar reads this counter.
-static DONE: AtomicUsize = AtomicUsize::new(0);
+static FINISHED_ITEMS: AtomicUsize = AtomicUsize::new(0);
 /// The number of items that this process has queued. Only the progress bar reads this counter.
-static TAKEN: AtomicUsize = AtomicUsize::new(0);
+static QUEUED_ITEMS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns the number of finished items and the total number of items queued so far.
-pub(crate) fn count_parallel_work() -> (usize, usize) {
-    (DONE.load(Ordering::Relaxed), TAKEN.load(Ordering::Relaxed))
+pub(crate) fn count_finished_and_total_items() -> (usize, usize) {
+    (FINISHED_ITEMS.load(Ordering::Relaxed), QUEUED_ITEMS.load(Ordering::Relaxed))
 }
 
 /// Applies `work` to each item in parallel, and returns the results in the order of the items.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    map_in_batches(items, BATCH, work)
+    map_in_parallel_batches(items, DEFAULT_BATCH_SIZE, work)
 }
 
 /// Applies `work` to each item in parallel. Each thread takes `batch_size` items at once; use 1 for slow work.
-pub(crate) fn map_in_batches<T: Sync, R: Send>(
+pub(crate) fn map_in_parallel_batches<T: Sync, R: Send>(
     items: &[T],
     batch_size: usize,
     work: impl Fn(&T) -> R + Sync,
@@ -40,18 +40,20 @@ pub(super) fn map_on_threads<T: Sync, R: Send>(
     thread_count: usize,
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
-    TAKEN.fetch_add(items.len(), Ordering::Relaxed);
+    QUEUED_ITEMS.fetch_add(items.len(), Ordering::Relaxed);
     let next_index = AtomicUsize::new(0);
     let thread_count = thread_count.min(items.len().div_ceil(batch_size));
     let mut batches: Vec<(usize, Vec<R>)> = thread::scope(|scope| {
         let mut workers = Vec::new();
         for _ in 0..thread_count {
-            workers.extend(spawn(scope, || map_batches(items, batch_size, &next_index, &work)).ok());
+            workers.extend(
+                spawn_with_large_stack(scope, || claim_and_map_batches(items, batch_size, &next_index, &work)).ok(),
+            );
         }
         if workers.is_empty() {
-            return map_batches(items, batch_size, &next_index, &work);
+            return claim_and_map_batches(items, batch_size, &next_index, &work);
         }
-        workers.into_iter().flat_map(join).collect()
+        workers.into_iter().flat_map(join_or_resume_panic).collect()
     });
     batches.sort_unstable_by_key(|(start, _)| *start);
     let mut results = Vec::with_capacity(items.len());
@@ -60,7 +62,7 @@ pub(super) fn map_on_threads<T: Sync, R: Send>(
 }
 
 /// Claims and processes batches until none remain. Returns the results of each batch with the index of its first item.
-fn map_batches<T, R>(
+fn claim_and_map_batches<T, R>(
     items: &[T],
     batch_size: usize,
     next_index: &AtomicUsize,
@@ -71,23 +73,23 @@ fn map_batches<T, R>(
         let start = next_index.fetch_add(batch_size, Ordering::Relaxed);
         let Some(rest) = items.get(start..).filter(|rest| !rest.is_empty()) else { return done };
         done.push((start, rest.iter().take(batch_size).map(&work).collect()));
-        DONE.fetch_add(rest.len().min(batch_size), Ordering::Relaxed);
+        FINISHED_ITEMS.fetch_add(rest.len().min(batch_size), Ordering::Relaxed);
     }
 }
 
 /// Runs `work` on a new thread whose stack is large enough for deeply nested documents.
 pub(super) fn run_on_large_stack<R: Send>(work: impl FnOnce() -> R + Send) -> io::Result<R> {
-    thread::scope(|scope| spawn(scope, work).map(join))
+    thread::scope(|scope| spawn_with_large_stack(scope, work).map(join_or_resume_panic))
 }
 
-fn spawn<'scope, R: Send + 'scope>(
+fn spawn_with_large_stack<'scope, R: Send + 'scope>(
     scope: &'scope Scope<'scope, '_>,
     work: impl FnOnce() -> R + Send + 'scope,
 ) -> io::Result<ScopedJoinHandle<'scope, R>> {
-    thread::Builder::new().stack_size(STACK).spawn_scoped(scope, work)
+    thread::Builder::new().stack_size(STACK_SIZE).spawn_scoped(scope, work)
 }
 
 /// Waits for a worker's result. If the worker panicked, the panic is resumed here, so that no result is lost silently.
-fn join<R>(worker: ScopedJoinHandle<R>) -> R {
+fn join_or_resume_panic<R>(worker: ScopedJoinHandle<R>) -> R {
     worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }

@@ -7,20 +7,20 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::document::{Document, ListItem, Source, hash_labels, upgrade_version};
+use super::document::{DocumentSource, ListItem, ManifestDocument, hash_each_label, upgrade_removed_api_version};
 use super::files;
-use super::large_lists::{scan_document, scan_file};
-use super::namespaces::infer_namespaces;
-use super::parallel::{map_in_batches, map_in_parallel, run_on_large_stack};
+use super::large_lists::{scan_document_for_large_lists, scan_file_for_large_lists};
+use super::namespaces::infer_missing_namespaces;
+use super::parallel::{map_in_parallel, map_in_parallel_batches, run_on_large_stack};
 use super::read_bounded;
 use super::signs;
-use super::slips::{Located, Slips, find_lost_object};
-use super::typos::{self, Effect};
-use super::unjudged::{Reason, Unjudged};
+use super::slips::{LocatedTypo, UnlocatedTypos, find_missing_object_separator};
+use super::typos::{self, TypoEffect};
+use super::unjudged::{UnjudgedObject, UnjudgedReason};
 use crate::kubernetes::{ClientFacts, Kind, ObjectRef, has_redis_keyword, has_redis_or_dragonfly_keyword, json};
 use crate::yaml::{
-    self, DecodeError, Diagnostic, Part, Position, ScannedList, Span, decode, find_helm_namespace, find_replaced_bytes,
-    read_part, skim_object, split_parts,
+    self, DecodeError, Diagnostic, DocumentRange, Position, ScannedList, Span, decode_file, find_helm_namespace,
+    parse_document, parse_essential_fields, split_documents, warn_about_invalid_utf8,
 };
 
 /// The file name that stands for standard input in diagnostics and source locations.
@@ -28,11 +28,11 @@ pub(crate) const STDIN: &str = "<stdin>";
 
 /// The size in bytes up to which a file is read again on demand. The text of a larger file stays in memory, because
 /// rereading the whole file for each object would take too long.
-const MAX_READ_AGAIN: usize = 64 << 10;
+const MAX_REREAD_SIZE: usize = 64 << 10;
 
 /// The size in bytes above which a document is parsed only if it looks like a manifest. A parsed document takes up to
 /// 70 times the memory of its text.
-const MAX_UNRELATED: usize = 64 << 10;
+const MAX_NON_MANIFEST_SIZE: usize = 64 << 10;
 
 /// The number of files, or items of a List, that are parsed before their results are merged. This bounds memory use.
 const FILES_AT_ONCE: usize = 2048;
@@ -41,78 +41,81 @@ const ITEMS_AT_ONCE: usize = 128;
 
 /// The amount of an object that is kept in memory after its file is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Keep {
+pub(crate) enum ObjectRetention {
     /// The whole parsed object is kept.
-    Value,
+    WholeObject,
     /// Only the name is kept, and the object is read again on demand.
-    Name,
+    NameOnly,
     /// The object is only counted.
     Nothing,
 }
 
 /// A function that decides how much of an object is kept in memory. It gets the object's name, the object, and a flag
 /// that is true if the document mentions Redis.
-pub(crate) type Choice = fn(&ObjectRef, &Value, bool) -> Keep;
+pub(crate) type RetentionChooser = fn(&ObjectRef, &Value, bool) -> ObjectRetention;
 
 /// The objects and diagnostics that result from reading manifest files.
 #[derive(Debug, Default)]
 pub(crate) struct Manifests {
     /// The objects that were kept, in the order of the files.
-    pub(crate) documents: Vec<Document>,
+    pub(crate) documents: Vec<ManifestDocument>,
     /// The manifests that could not be read, or that the API server would refuse.
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// The number of leading `diagnostics` that concern documents that may define a Redis.
-    pub(crate) unread_redis: usize,
+    pub(crate) unread_redis_count: usize,
     /// Warnings that never fail a run, such as a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
     /// The errors from files that are not manifests.
     pub(crate) skipped: Vec<Diagnostic>,
     /// The objects that were read but can't be evaluated as they are written.
-    pub(crate) unjudged: Vec<Unjudged>,
+    pub(crate) unjudged: Vec<UnjudgedObject>,
     /// The files without a Kubernetes object.
     pub(crate) other_files: Vec<PathBuf>,
     /// The number of Kubernetes objects that were read, including those that were not kept.
-    pub(crate) objects: usize,
+    pub(crate) object_count: usize,
     /// True if a path that the user named does not exist or can't be read.
-    pub(crate) absent: bool,
+    pub(crate) has_missing_path: bool,
 }
 
 impl Manifests {
     /// Reads files and folders, and standard input for `-`.
-    pub(crate) fn read(paths: &[PathBuf]) -> Self {
+    pub(crate) fn read_keeping_all_objects(paths: &[PathBuf]) -> Self {
         Self::read_paths(paths, None)
     }
 
     /// Reads files and folders, and keeps only as much of each object as `choose_retention` returns. Memory use is
     /// bounded by the kept objects plus the largest file.
-    pub(crate) fn read_chosen(paths: &[PathBuf], choose_retention: Choice) -> Self {
+    pub(crate) fn read_with_retention(paths: &[PathBuf], choose_retention: RetentionChooser) -> Self {
         Self::read_paths(paths, Some(choose_retention))
     }
 
-    fn read_paths(paths: &[PathBuf], choose_retention: Option<Choice>) -> Self {
+    fn read_paths(paths: &[PathBuf], choose_retention: Option<RetentionChooser>) -> Self {
         let mut manifests = Self::default();
         let mut inputs = Vec::new();
         let mut seen = HashSet::new();
         for path in paths {
             let is_stdin = path.as_os_str() == "-";
-            let (listed, errors) = if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_files(path) };
-            manifests.absent |= listed.is_empty() && !path.is_dir();
+            let (listed, errors) =
+                if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_manifest_files(path) };
+            manifests.has_missing_path |= listed.is_empty() && !path.is_dir();
             // A single path can't yield a file twice, so duplicates are only checked if there are several paths.
             inputs.extend(listed.into_iter().filter(|path| paths.len() == 1 || seen.insert(path.clone())));
             manifests.diagnostics.extend(errors);
         }
         drop(seen);
-        manifests.read_listed(&inputs, choose_retention)
+        manifests.read_and_append_files(&inputs, choose_retention)
     }
 
     /// Reads the given files and adds their objects; `-` is standard input. If `choose_retention` is `None`, all
     /// objects are kept.
-    pub(super) fn read_listed(self, files: &[PathBuf], choose_retention: Option<Choice>) -> Self {
+    pub(super) fn read_and_append_files(self, files: &[PathBuf], choose_retention: Option<RetentionChooser>) -> Self {
         let mut manifests = self;
         manifests.documents.reserve(2 * files.len());
         for paths in files.chunks(FILES_AT_ONCE) {
-            for (path, read) in paths.iter().zip(map_in_parallel(paths, |path| read_file(path, choose_retention))) {
-                if read.objects == 0 && read.diagnostics.is_empty() {
+            for (path, read) in
+                paths.iter().zip(map_in_parallel(paths, |path| read_manifest_file(path, choose_retention)))
+            {
+                if read.object_count == 0 && read.diagnostics.is_empty() {
                     manifests.other_files.push(path.clone());
                 }
                 manifests.append(read);
@@ -123,23 +126,25 @@ impl Manifests {
 
     /// Parses manifests from `text`. Diagnostics use `file_name` as the name of the file.
     pub(crate) fn parse(file_name: &str, text: &str) -> Self {
-        let read = run_on_large_stack(|| read_held(file_name, text.to_owned(), None));
-        read.unwrap_or_else(|error| Self::failed(file_name, files::explain(&error)))
+        let read = run_on_large_stack(|| parse_in_memory_text(file_name, text.to_owned(), None));
+        read.unwrap_or_else(|error| Self::for_unreadable_file(file_name, files::describe_io_error(&error)))
     }
 
     /// Gives `namespace` to the objects that have none. With `None`, infers the namespace from nearby objects and adds
     /// a note.
-    pub(crate) fn fill_namespaces(&mut self, namespace: Option<&str>) {
+    pub(crate) fn fill_missing_namespaces(&mut self, namespace: Option<&str>) {
         match namespace {
-            Some(namespace) => self.documents.iter_mut().for_each(|document| document.put_into(namespace)),
-            None => self.notes.extend(infer_namespaces(&mut self.documents)),
+            Some(namespace) => {
+                self.documents.iter_mut().for_each(|document| document.set_namespace_if_missing(namespace))
+            }
+            None => self.notes.extend(infer_missing_namespaces(&mut self.documents)),
         }
     }
 
     /// Removes and returns the notes. If no object was read, the errors from non-manifest files are included, as they
     /// may explain why.
     pub(crate) fn take_notes(&mut self) -> Vec<Diagnostic> {
-        if self.objects == 0 {
+        if self.object_count == 0 {
             self.notes.append(&mut self.skipped);
         }
         std::mem::take(&mut self.notes)
@@ -152,77 +157,83 @@ impl Manifests {
             self.documents.extend(other.documents);
         }
         for (index, diagnostic) in other.diagnostics.into_iter().enumerate() {
-            self.add_unread(diagnostic, index < other.unread_redis);
+            self.add_read_error(diagnostic, index < other.unread_redis_count);
         }
         self.notes.extend(other.notes);
         self.skipped.extend(other.skipped);
         self.unjudged.extend(other.unjudged);
-        self.objects += other.objects;
+        self.object_count += other.object_count;
     }
 
-    fn add_unread(&mut self, diagnostic: Diagnostic, may_hold_redis: bool) {
+    fn add_read_error(&mut self, diagnostic: Diagnostic, may_hold_redis: bool) {
         let last = self.diagnostics.len();
         self.diagnostics.push(diagnostic);
         if may_hold_redis {
-            self.diagnostics.swap(self.unread_redis, last);
-            self.unread_redis += 1;
+            self.diagnostics.swap(self.unread_redis_count, last);
+            self.unread_redis_count += 1;
         }
     }
 
     /// Creates the result for a file that can't be read. Its content is unknown, so it counts as possibly defining a
     /// Redis.
-    fn failed(file_name: &str, reason: String) -> Self {
-        Self { diagnostics: vec![Diagnostic::of_file(file_name, reason)], unread_redis: 1, ..Self::default() }
+    fn for_unreadable_file(file_name: &str, reason: String) -> Self {
+        Self { diagnostics: vec![Diagnostic::of_file(file_name, reason)], unread_redis_count: 1, ..Self::default() }
     }
 }
 
-fn read_file(path: &Path, choose_retention: Option<Choice>) -> Manifests {
+fn read_manifest_file(path: &Path, choose_retention: Option<RetentionChooser>) -> Manifests {
     if path.as_os_str() == "-" {
         return match read_bounded::read_stdin() {
-            Ok(bytes) => read_bytes(STDIN, None, bytes, choose_retention),
-            Err(error) => Manifests::failed(STDIN, files::explain(&error)),
+            Ok(bytes) => decode_and_parse_manifests(STDIN, None, bytes, choose_retention),
+            Err(error) => Manifests::for_unreadable_file(STDIN, files::describe_io_error(&error)),
         };
     }
     let name = path.display().to_string();
     if let Some(choose_retention) = choose_retention
-        && let Some(lists) = scan_file(path)
-        && let Some(read) =
-            read_lists(&Arc::from(&*name), &Arc::new(Source::File(path.to_owned())), &lists, choose_retention)
+        && let Some(lists) = scan_file_for_large_lists(path)
+        && let Some(read) = parse_lists_item_by_item(
+            &Arc::from(&*name),
+            &Arc::new(DocumentSource::File(path.to_owned())),
+            &lists,
+            choose_retention,
+        )
     {
         return read;
     }
     let error = match read_bounded::read_file(path) {
         // A pipe, as in `check <(helm template …)`, can't be read again.
-        Ok(bytes) => return read_bytes(&name, Some(path).filter(|path| path.is_file()), bytes, choose_retention),
+        Ok(bytes) => {
+            return decode_and_parse_manifests(&name, Some(path).filter(|path| path.is_file()), bytes, choose_retention);
+        }
         Err(error) => error,
     };
-    let head = if error.kind() == io::ErrorKind::FileTooLarge { read_bounded::read_head(path) } else { None };
-    match head.map(|head| signs::to_ascii(&head)) {
+    let head = if error.kind() == io::ErrorKind::FileTooLarge { read_bounded::read_start_of_file(path) } else { None };
+    match head.map(|head| signs::keep_ascii_characters(&head)) {
         Some(head) if !head.contains("apiVersion") => {
             Manifests { notes: vec![Diagnostic::of_file(&name, error.to_string())], ..Manifests::default() }
         }
-        _ => Manifests::failed(&name, files::explain(&error)),
+        _ => Manifests::for_unreadable_file(&name, files::describe_io_error(&error)),
     }
 }
 
 /// Decodes a file's bytes and parses its objects. `reread_path` is the path from which the file can be read again, if
 /// any.
-fn read_bytes(
+fn decode_and_parse_manifests(
     file_name: &str,
     reread_path: Option<&Path>,
     bytes: Vec<u8>,
-    choose_retention: Option<Choice>,
+    choose_retention: Option<RetentionChooser>,
 ) -> Manifests {
     let is_utf8 = !bytes.iter().take(2).any(|byte| *byte == 0) && std::str::from_utf8(&bytes).is_ok();
-    let ascii_text = if is_utf8 { String::new() } else { signs::to_ascii(&bytes) };
-    let (text, encoding) = match decode(bytes) {
+    let ascii_text = if is_utf8 { String::new() } else { signs::keep_ascii_characters(&bytes) };
+    let (text, encoding) = match decode_file(bytes) {
         Ok(decoded) => decoded,
         Err(error) => {
             let (mut manifests, diagnostic) = (Manifests::default(), Diagnostic::of_file(file_name, error.to_string()));
             match error {
-                DecodeError::Compressed => manifests.add_unread(diagnostic, true),
-                _ if signs::is_manifest(&ascii_text) => {
-                    manifests.add_unread(diagnostic, signs::may_hold_redis(&ascii_text))
+                DecodeError::Compressed => manifests.add_read_error(diagnostic, true),
+                _ if signs::looks_like_manifest(&ascii_text) => {
+                    manifests.add_read_error(diagnostic, signs::may_contain_redis(&ascii_text))
                 }
                 _ => manifests.skipped.push(diagnostic),
             }
@@ -230,56 +241,69 @@ fn read_bytes(
         }
     };
     drop(ascii_text);
-    let replaced = find_replaced_bytes(file_name, &text, encoding);
-    let mut manifests = match reread_path.filter(|_| text.len() <= MAX_READ_AGAIN) {
-        Some(reread_path) => {
-            read_text(file_name, Arc::new(Source::File(reread_path.to_owned())), text.as_bytes(), choose_retention)
-        }
-        None => read_held(file_name, text, choose_retention),
+    let replaced = warn_about_invalid_utf8(file_name, &text, encoding);
+    let mut manifests = match reread_path.filter(|_| text.len() <= MAX_REREAD_SIZE) {
+        Some(reread_path) => parse_manifest_text(
+            file_name,
+            Arc::new(DocumentSource::File(reread_path.to_owned())),
+            text.as_bytes(),
+            choose_retention,
+        ),
+        None => parse_in_memory_text(file_name, text, choose_retention),
     };
-    manifests.notes.extend(replaced.filter(|_| manifests.objects > 0));
+    manifests.notes.extend(replaced.filter(|_| manifests.object_count > 0));
     manifests
 }
 
-fn read_held(file_name: &str, text: String, choose_retention: Option<Choice>) -> Manifests {
-    let source = Arc::new(Source::Text(text));
-    read_text(file_name, Arc::clone(&source), &source.read(), choose_retention)
+fn parse_in_memory_text(file_name: &str, text: String, choose_retention: Option<RetentionChooser>) -> Manifests {
+    let source = Arc::new(DocumentSource::Text(text));
+    parse_manifest_text(file_name, Arc::clone(&source), &source.read_all_bytes(), choose_retention)
 }
 
 /// Parses all objects in a UTF-8 text.
-fn read_text(file_name: &str, source: Arc<Source>, bytes: &[u8], choose_retention: Option<Choice>) -> Manifests {
-    let mut reader = Reader::new(Arc::from(file_name), source, bytes, choose_retention);
+fn parse_manifest_text(
+    file_name: &str,
+    source: Arc<DocumentSource>,
+    bytes: &[u8],
+    choose_retention: Option<RetentionChooser>,
+) -> Manifests {
+    let mut reader = ManifestFileParser::new(Arc::from(file_name), source, bytes, choose_retention);
     let mut end = 0;
-    for part in split_parts(bytes) {
+    for part in split_documents(bytes) {
         let skipped = bytes.get(end..part.start).filter(|skipped| !skipped.is_empty());
         reader.release_namespace = skipped.and_then(find_helm_namespace).or(reader.release_namespace);
-        reader.read_part(part);
+        reader.parse_yaml_document(part);
         end = part.end;
     }
-    reader.finish()
+    reader.into_manifests()
 }
 
 /// Parses Lists item by item; `None` if an item can't be parsed separately from the rest of its List.
-fn read_lists(
+fn parse_lists_item_by_item(
     file: &Arc<str>,
-    whole: &Arc<Source>,
+    whole: &Arc<DocumentSource>,
     lists: &[ScannedList],
-    choose_retention: Choice,
+    choose_retention: RetentionChooser,
 ) -> Option<Manifests> {
     let mut manifests = Manifests::default();
     manifests.documents.reserve(lists.iter().map(|list| list.items.len()).sum());
     for list in lists {
-        let mentions_redis = list.items.iter().any(|range| has_redis_keyword(&whole.read_item(*range)));
+        let mentions_redis = list.items.iter().any(|range| has_redis_keyword(&whole.read_list_item(*range)));
         let read_list_item = |&index: &usize| {
-            let item =
-                ListItem { whole: Arc::clone(whole), range: *list.items.get(index)?, list_line: list.line, index };
-            let bytes = whole.read_item(item.range);
-            let source = Arc::new(Source::Item(Box::new(item)));
-            Reader::new(Arc::clone(file), source, &bytes, Some(choose_retention)).read_as_item(list, mentions_redis)
+            let item = ListItem {
+                list_source: Arc::clone(whole),
+                range: *list.items.get(index)?,
+                list_line: list.line,
+                index,
+            };
+            let bytes = whole.read_list_item(item.range);
+            let source = Arc::new(DocumentSource::Item(Box::new(item)));
+            ManifestFileParser::new(Arc::clone(file), source, &bytes, Some(choose_retention))
+                .parse_as_list_item(list, mentions_redis)
         };
         let indices: Vec<usize> = (0..list.items.len()).collect();
         for chunk in indices.chunks(FILES_AT_ONCE) {
-            for read in map_in_batches(chunk, ITEMS_AT_ONCE, read_list_item) {
+            for read in map_in_parallel_batches(chunk, ITEMS_AT_ONCE, read_list_item) {
                 manifests.append(read?);
             }
         }
@@ -287,16 +311,16 @@ fn read_lists(
     Some(manifests)
 }
 
-struct Reader<'a> {
+struct ManifestFileParser<'a> {
     file: Arc<str>,
-    source: Arc<Source>,
+    source: Arc<DocumentSource>,
     bytes: &'a [u8],
-    choose: Option<Choice>,
+    choose_retention: Option<RetentionChooser>,
     /// The namespace from the header that Helm printed above the documents.
     release_namespace: Option<&'a str>,
     /// The error and text of each document that could not be parsed. The rest of the file decides if they count as
     /// manifests.
-    broken: Vec<(Diagnostic, &'a str)>,
+    broken_documents: Vec<(Diagnostic, &'a str)>,
     manifests: Manifests,
 }
 
@@ -304,125 +328,137 @@ struct Reader<'a> {
 /// objects.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-struct PartFacts {
-    part: Part,
+struct YamlDocumentFacts {
+    part: DocumentRange,
     first_line: usize,
-    is_alone: bool,
+    has_single_object: bool,
     mentions_redis: bool,
     /// True if the object's own text may concern Redis. Equals `mentions_redis` unless a List is parsed item by item.
-    is_related: bool,
-    mentions_us: bool,
+    object_mentions_redis: bool,
+    mentions_plimsoll: bool,
     /// The retention that was already chosen from a quick scan of the object, without a full parse.
-    chosen: Option<Keep>,
+    chosen_retention: Option<ObjectRetention>,
 }
 
-impl<'a> Reader<'a> {
-    fn new(file: Arc<str>, source: Arc<Source>, bytes: &'a [u8], choose_retention: Option<Choice>) -> Self {
+impl<'a> ManifestFileParser<'a> {
+    fn new(
+        file: Arc<str>,
+        source: Arc<DocumentSource>,
+        bytes: &'a [u8],
+        choose_retention: Option<RetentionChooser>,
+    ) -> Self {
         let manifests = Manifests::default();
-        Self { file, source, bytes, choose_retention, release_namespace: None, broken: Vec::new(), manifests }
+        Self { file, source, bytes, choose_retention, release_namespace: None, broken_documents: Vec::new(), manifests }
     }
 
     /// Parses the text as one item of a List. Returns `None` on a parser error or note, so that the caller parses the
     /// whole List and reports it.
-    fn read_as_item(mut self, list: &ScannedList, mentions_redis: bool) -> Option<Manifests> {
-        let part = Part { start: 0, end: self.bytes.len(), line: 1 };
-        let mut read = read_part(&self.file, self.bytes, part);
+    fn parse_as_list_item(mut self, list: &ScannedList, mentions_redis: bool) -> Option<Manifests> {
+        let part = DocumentRange { start: 0, end: self.bytes.len(), line: 1 };
+        let mut read = parse_document(&self.file, self.bytes, part);
         let item = read.items.pop()?;
         if item.path != list.item_path || !read.items.is_empty() || !read.notes.is_empty() {
             return None;
         }
-        let facts = PartFacts {
+        let facts = YamlDocumentFacts {
             part,
             first_line: list.first_line,
-            is_alone: true,
+            has_single_object: true,
             mentions_redis,
-            is_related: has_redis_or_dragonfly_keyword(self.bytes),
-            mentions_us: memchr::memmem::find(self.bytes, b"plimsol").is_some(),
-            chosen: None,
+            object_mentions_redis: has_redis_or_dragonfly_keyword(self.bytes),
+            mentions_plimsoll: memchr::memmem::find(self.bytes, b"plimsol").is_some(),
+            chosen_retention: None,
         };
-        let mut slips = Slips::default();
-        self.read_item(&mut slips, item.path, item.value, facts);
-        self.report_slips(slips, part);
+        let mut slips = UnlocatedTypos::default();
+        self.check_typos_and_add_object(&mut slips, item.path, item.value, facts);
+        self.report_typos(slips, part);
         Some(self.manifests)
     }
 
-    fn read_part(&mut self, part: Part) {
-        let text = std::str::from_utf8(part.slice(self.bytes)).unwrap_or_default();
-        if text.len() > MAX_UNRELATED && !signs::is_manifest(text) {
+    fn parse_yaml_document(&mut self, part: DocumentRange) {
+        let text = std::str::from_utf8(part.slice_of_file(self.bytes)).unwrap_or_default();
+        if text.len() > MAX_NON_MANIFEST_SIZE && !signs::looks_like_manifest(text) {
             return;
         }
-        if let (Some(choose), None) = (self.choose, self.release_namespace)
-            && let Some(lists) = scan_document(text, part.position())
-            && let Some(read) = read_lists(&self.file, &self.source, &lists, choose)
+        if let (Some(choose), None) = (self.choose_retention, self.release_namespace)
+            && let Some(lists) = scan_document_for_large_lists(text, part.start_position())
+            && let Some(read) = parse_lists_item_by_item(&self.file, &self.source, &lists, choose)
         {
             return self.manifests.append(read);
         }
-        if let Some((object, keep)) = self.skim(text) {
-            let first_line = part.first_line(self.bytes);
-            let facts = PartFacts {
+        if let Some((object, keep)) = self.scan_object_if_not_fully_kept(text) {
+            let first_line = part.first_content_line(self.bytes);
+            let facts = YamlDocumentFacts {
                 part,
                 first_line,
-                is_alone: true,
+                has_single_object: true,
                 mentions_redis: false,
-                is_related: false,
-                mentions_us: false,
-                chosen: Some(keep),
+                object_mentions_redis: false,
+                mentions_plimsoll: false,
+                chosen_retention: Some(keep),
             };
-            return self.keep(ObjectRef::of(&object), yaml::Path::default(), object, facts);
+            return self.add_object(ObjectRef::of(&object), yaml::Path::default(), object, facts);
         }
-        let read = read_part(&self.file, self.bytes, part);
+        let read = parse_document(&self.file, self.bytes, part);
         if let Some(error) = read.errors.into_iter().next() {
-            return self.broken.push((error, text));
+            return self.broken_documents.push((error, text));
         }
         let mentions_redis = has_redis_keyword(text.as_bytes());
-        let facts = PartFacts {
+        let facts = YamlDocumentFacts {
             part,
-            first_line: part.first_line(self.bytes),
-            is_alone: read.items.len() == 1,
+            first_line: part.first_content_line(self.bytes),
+            has_single_object: read.items.len() == 1,
             mentions_redis,
-            is_related: mentions_redis,
-            mentions_us: mentions_redis && text.contains("plimsol"),
-            chosen: None,
+            object_mentions_redis: mentions_redis,
+            mentions_plimsoll: mentions_redis && text.contains("plimsol"),
+            chosen_retention: None,
         };
-        let (before, mut slips) = (self.manifests.objects, Slips::default());
+        let (before, mut slips) = (self.manifests.object_count, UnlocatedTypos::default());
         for item in read.items {
-            self.read_item(&mut slips, item.path, item.value, facts);
+            self.check_typos_and_add_object(&mut slips, item.path, item.value, facts);
         }
-        if let Some(lost) = find_lost_object(&read.notes) {
-            self.broken.push((lost, text));
-        } else if self.manifests.objects > before {
+        if let Some(lost) = find_missing_object_separator(&read.notes) {
+            self.broken_documents.push((lost, text));
+        } else if self.manifests.object_count > before {
             self.manifests.notes.extend(read.notes);
         } else if slips.is_empty() && mentions_redis && before > 0 && signs::is_workload_fragment(text) {
             let message = "containers outside any object; is the `---` above them meant to be there?";
-            let start = Span::at(Position { line: facts.first_line, ..part.position() });
-            self.broken.push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
+            let start = Span::empty_at(Position { line: facts.first_line, ..part.start_position() });
+            self.broken_documents
+                .push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
         }
-        self.report_slips(slips, part);
+        self.report_typos(slips, part);
     }
 
     /// Scans a few fields of an object without a full parse. Returns them with the retention if the whole object need
     /// not be kept.
-    fn skim(&self, text: &str) -> Option<(Value, Keep)> {
-        let choose = self.choose?;
-        if !signs::is_unrelated(text) {
+    fn scan_object_if_not_fully_kept(&self, text: &str) -> Option<(Value, ObjectRetention)> {
+        let choose = self.choose_retention?;
+        if !signs::is_clearly_unrelated_to_redis(text) {
             return None;
         }
-        let object = skim_object(text)?;
+        let object = parse_essential_fields(text)?;
         let name = ObjectRef::of(&object);
         if Kind::of(&name)?.api_version != name.api_version {
             return None;
         }
         match choose(&name, &object, false) {
-            Keep::Value => None,
+            ObjectRetention::WholeObject => None,
             keep => Some((object, keep)),
         }
     }
 
-    fn read_item(&mut self, slips: &mut Slips, path: yaml::Path, value: Value, facts: PartFacts) {
-        if let Some(typo) = typos::find_header_typo(&value, facts.mentions_redis) {
-            return slips.add(vec![typo], &path, &value);
+    fn check_typos_and_add_object(
+        &mut self,
+        slips: &mut UnlocatedTypos,
+        path: yaml::Path,
+        value: Value,
+        facts: YamlDocumentFacts,
+    ) {
+        if let Some(typo) = typos::find_api_version_or_kind_typo(&value, facts.mentions_redis) {
+            return slips.add_object_typos(vec![typo], &path, &value);
         }
-        if !typos::is_object(&value) {
+        if !typos::has_api_version_and_kind(&value) {
             return;
         }
         let name = ObjectRef::of(&value);
@@ -430,83 +466,88 @@ impl<'a> Reader<'a> {
             && let Some(kind) = Kind::of(&name)
         {
             let mut object_typos = typos::find_typos(&value, kind);
-            if facts.mentions_us {
-                object_typos.extend(typos::find_misplaced_ignores(&value, &name, kind));
+            if facts.mentions_plimsoll {
+                object_typos.extend(typos::find_ineffective_ignore_annotations(&value, &name, kind));
             }
             for typo in &mut object_typos {
                 typo.message = format!("{}: {}", name.to_string().trim_end(), typo.message);
             }
-            slips.add(object_typos, &path, &value);
+            slips.add_object_typos(object_typos, &path, &value);
         }
-        self.keep(name, path, value, facts);
+        self.add_object(name, path, value, facts);
     }
 
-    fn keep(&mut self, mut name: ObjectRef, path: yaml::Path, mut object: Value, facts: PartFacts) {
-        self.manifests.objects += 1;
+    fn add_object(&mut self, mut name: ObjectRef, path: yaml::Path, mut object: Value, facts: YamlDocumentFacts) {
+        self.manifests.object_count += 1;
         let (file, line, part) = (Arc::clone(&self.file), facts.first_line, facts.part);
-        if let Some(reason) = Reason::of(&name, &object) {
-            self.manifests.unjudged.push(Unjudged { file: Arc::clone(&file), line, name: name.clone(), reason });
+        if let Some(reason) = UnjudgedReason::for_object(&name, &object) {
+            self.manifests.unjudged.push(UnjudgedObject { file: Arc::clone(&file), line, name: name.clone(), reason });
         }
         let is_served = Kind::successor(&name.api_version, &name.kind).is_none();
         if !is_served {
-            upgrade_version(&mut object);
+            upgrade_removed_api_version(&mut object);
             name = ObjectRef::of(&object);
         }
         let is_named = json::at(&object, "/metadata/name").is_some();
-        let keep = match (facts.chosen, self.choose) {
+        let keep = match (facts.chosen_retention, self.choose_retention) {
             (Some(keep), _) => keep,
-            (None, Some(choose)) => choose(&name, &object, facts.is_related),
-            (None, None) => Keep::Value,
+            (None, Some(choose)) => choose(&name, &object, facts.object_mentions_redis),
+            (None, None) => ObjectRetention::WholeObject,
         };
         let mut client = None;
-        if keep == Keep::Name && facts.is_alone && Kind::of(&name).is_some_and(Kind::runs_pods) {
+        if keep == ObjectRetention::NameOnly && facts.has_single_object && Kind::of(&name).is_some_and(Kind::runs_pods)
+        {
             client = Some(Box::new(ClientFacts::from_workload(&name, &object)));
         }
         let (value, selector) = match keep {
-            Keep::Nothing => return,
+            ObjectRetention::Nothing => return,
             // Only an object that is alone in its document is dropped, because rereading one item would parse its whole
             // List again.
-            Keep::Name if facts.is_alone && name.kind == "Service" => {
-                (OnceLock::new(), hash_labels(&object, "/spec/selector"))
+            ObjectRetention::NameOnly if facts.has_single_object && name.kind == "Service" => {
+                (OnceLock::new(), hash_each_label(&object, "/spec/selector"))
             }
-            Keep::Name if facts.is_alone => (OnceLock::new(), Box::default()),
-            Keep::Name | Keep::Value => (OnceLock::from(Arc::new(object)), Box::default()),
+            ObjectRetention::NameOnly if facts.has_single_object => (OnceLock::new(), Box::default()),
+            ObjectRetention::NameOnly | ObjectRetention::WholeObject => {
+                (OnceLock::from(Arc::new(object)), Box::default())
+            }
         };
         let source = Arc::clone(&self.source);
-        let mut document = Document {
-            is_reached: false,
+        let mut document = ManifestDocument {
+            is_affected_by_change: false,
             file,
             line,
             name,
             is_named,
             is_served,
             value,
-            selector,
+            selector_hashes: selector,
             client,
             source,
             part,
             path,
         };
         if let Some(namespace) = self.release_namespace {
-            document.put_into(namespace);
+            document.set_namespace_if_missing(namespace);
         }
         self.manifests.documents.push(document);
     }
 
-    fn report_slips(&mut self, slips: Slips, part: Part) {
-        for Located { mut diagnostic, effect, hides_redis } in slips.locate(&self.file, self.bytes, part) {
-            diagnostic.span = diagnostic.span.map(|span| span.moved_to(self.source.start()));
+    fn report_typos(&mut self, slips: UnlocatedTypos, part: DocumentRange) {
+        for LocatedTypo { mut diagnostic, effect, hides_redis } in slips.locate_in_file(&self.file, self.bytes, part) {
+            diagnostic.span = diagnostic.span.map(|span| span.offset_by(self.source.start_position_in_file()));
             match effect {
-                Effect::Unused => self.manifests.notes.push(diagnostic),
-                Effect::Refused | Effect::Hidden => self.manifests.add_unread(diagnostic, hides_redis),
+                TypoEffect::Unused => self.manifests.notes.push(diagnostic),
+                TypoEffect::Refused | TypoEffect::PreventsJudging => {
+                    self.manifests.add_read_error(diagnostic, hides_redis)
+                }
             }
         }
     }
 
     /// Classifies the documents that failed to parse as a Helm template, broken manifests or unrelated data, and
     /// returns the result.
-    fn finish(self) -> Manifests {
-        let Self { file, bytes, broken, mut manifests, .. } = self;
+    fn into_manifests(self) -> Manifests {
+        let Self { file, bytes, broken_documents: broken, mut manifests, .. } = self;
         manifests.documents.shrink_to_fit();
         if broken.is_empty() && manifests.diagnostics.is_empty() {
             return manifests;
@@ -515,15 +556,16 @@ impl<'a> Reader<'a> {
             let errors = broken.into_iter().map(|(error, _)| error).chain(std::mem::take(&mut manifests.diagnostics));
             let remarks = if has_redis_keyword(bytes) { &mut manifests.notes } else { &mut manifests.skipped };
             remarks.extend(errors.take(1));
-            return Manifests { unread_redis: 0, ..manifests };
+            return Manifests { unread_redis_count: 0, ..manifests };
         }
-        let has_manifests = manifests.objects > 0 || broken.iter().any(|(_, text)| signs::is_manifest(text));
+        let has_manifests =
+            manifests.object_count > 0 || broken.iter().any(|(_, text)| signs::looks_like_manifest(text));
         for (mut error, text) in broken {
             if Path::new(&*file).extension().is_some_and(|ending| ending == "jsonnet" || ending == "libsonnet") {
                 error = error.with_help("render Jsonnet first: `jsonnet FILE | plimsoll check -`");
             }
             if has_manifests {
-                manifests.add_unread(error, signs::may_hold_redis(text));
+                manifests.add_read_error(error, signs::may_contain_redis(text));
             } else {
                 manifests.skipped.push(error);
             }
@@ -539,7 +581,8 @@ mod tests {
     /// Returns the number of passes that the parser makes over `text`, and the number of objects found.
     fn count_passes(text: &str) -> (usize, usize) {
         yaml::SLICED.set(0);
-        let objects = read_held("a.json", text.to_owned(), Some(|_, _, _| Keep::Name)).objects;
+        let objects =
+            parse_in_memory_text("a.json", text.to_owned(), Some(|_, _, _| ObjectRetention::NameOnly)).object_count;
         (yaml::SLICED.get() / text.len(), objects)
     }
 

@@ -10,7 +10,7 @@ use crate::kubernetes::Quantity;
 
 const DEFAULT_MAX_SIZE: u64 = 512 << 20;
 /// The number of bytes at the start of a file that suffice to recognise its type.
-const HEAD: u64 = 64 << 10;
+const HEAD_SIZE: u64 = 64 << 10;
 
 /// The value of `--max-file-size`, which applies to every file that the process reads.
 static MAX_SIZE: OnceLock<u64> = OnceLock::new();
@@ -20,7 +20,7 @@ pub(crate) fn set_max_file_size(bytes: u64) {
     let _ = MAX_SIZE.set(bytes);
 }
 
-pub(super) fn max_size() -> u64 {
+pub(super) fn max_file_size() -> u64 {
     MAX_SIZE.get().copied().unwrap_or(DEFAULT_MAX_SIZE)
 }
 
@@ -32,10 +32,10 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() == 0 {
-        return read_stream(file, max_size());
+        return read_stream_with_limit(file, max_file_size());
     }
-    if metadata.len() > max_size() {
-        return Err(too_large(max_size()));
+    if metadata.len() > max_file_size() {
+        return Err(make_too_large_error(max_file_size()));
     }
     // Reserve the known size up front, so that each of the possibly many files needs only one read.
     let mut bytes = Vec::new();
@@ -49,34 +49,34 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 /// Fails if the input can't be read, or is larger than `--max-file-size`.
 pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
-    read_stream(io::stdin().lock(), max_size())
+    read_stream_with_limit(io::stdin().lock(), max_file_size())
 }
 
 /// Returns the start of a regular file; `None` for a pipe or device, which can't be read twice.
-pub(crate) fn read_head(path: &Path) -> Option<Vec<u8>> {
+pub(crate) fn read_start_of_file(path: &Path) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    path.is_file().then(|| File::open(path))?.ok()?.take(HEAD).read_to_end(&mut bytes).ok()?;
+    path.is_file().then(|| File::open(path))?.ok()?.take(HEAD_SIZE).read_to_end(&mut bytes).ok()?;
     Some(bytes)
 }
 
 /// Reads a range of bytes from a regular file.
-pub(super) fn read_range(path: &Path, range: Range<usize>) -> io::Result<Vec<u8>> {
+pub(super) fn read_byte_range(path: &Path, range: Range<usize>) -> io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (File::open(path)?, vec![0; range.len()]);
     file.seek(SeekFrom::Start(range.start as u64))?;
     file.read_exact(&mut bytes)?;
     Ok(bytes)
 }
 
-fn too_large(max_bytes: u64) -> io::Error {
+fn make_too_large_error(max_bytes: u64) -> io::Error {
     let message = format!("is larger than {}; split it, or raise --max-file-size", Quantity::of_bytes(max_bytes));
     io::Error::new(io::ErrorKind::FileTooLarge, message)
 }
 
-fn read_stream(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+fn read_stream_with_limit(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = stream.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
     if read as u64 > max_bytes {
-        return Err(too_large(max_bytes));
+        return Err(make_too_large_error(max_bytes));
     }
     Ok(bytes)
 }
@@ -87,9 +87,9 @@ mod tests {
 
     #[test]
     fn rejects_an_endless_stream() {
-        let error = read_stream(io::repeat(0), 1 << 20).unwrap_err();
+        let error = read_stream_with_limit(io::repeat(0), 1 << 20).unwrap_err();
         assert_eq!(error.to_string(), "is larger than 1Mi; split it, or raise --max-file-size");
-        assert_eq!(read_stream(&b"port 1"[..], 6).unwrap(), b"port 1");
+        assert_eq!(read_stream_with_limit(&b"port 1"[..], 6).unwrap(), b"port 1");
         assert_eq!(read_file(Path::new("/dev/null")).unwrap(), b"");
     }
 }

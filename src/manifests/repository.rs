@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::boundary::Boundary;
-use super::purposes::add_clients;
-use super::render::add_deployed_purposes;
+use super::boundary::PathBoundary;
+use super::purposes::index_redis_clients;
+use super::render::add_purposes_of_deployed_folders;
 use super::set::ManifestSet;
 use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::rules::ruleset;
@@ -13,11 +13,11 @@ use crate::yaml::Diagnostic;
 
 /// Returns the policies with these facts added: Namespace labels, the purposes that plimsoll.toml and GitOps objects
 /// declare, Redis clients and NetworkPolicies. Also returns diagnostics for invalid purpose declarations.
-pub(crate) fn complete_policies<'a>(
+pub(crate) fn add_repository_facts_to_policies<'a>(
     policies: Policies,
     sets: impl IntoIterator<Item = &'a ManifestSet>,
     declared_purposes: &[PurposeDeclaration],
-    boundary: &Boundary,
+    boundary: &PathBoundary,
 ) -> (Policies, Vec<Diagnostic>) {
     let mut repository =
         RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
@@ -26,16 +26,16 @@ pub(crate) fn complete_policies<'a>(
     let infers_purposes =
         policies.any_policy(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
-        namespaces.extend(set.namespaces());
-        mistakes.extend(add_deployed_purposes(&mut repository.declarations, set, boundary));
+        namespaces.extend(set.labels_by_namespace());
+        mistakes.extend(add_purposes_of_deployed_folders(&mut repository.declarations, set, boundary));
         if set.origin().is_none() {
-            for policy in set.documents_of_kind("NetworkPolicy").filter(|policy| !policy.value().is_null()) {
+            for policy in set.documents_of_kind("NetworkPolicy").filter(|policy| !policy.load_object().is_null()) {
                 let file_policies = repository.network_policies.entry(Arc::clone(&policy.file)).or_default();
-                file_policies.push(Arc::clone(policy.value()));
+                file_policies.push(Arc::clone(policy.load_object()));
             }
         }
         if infers_purposes {
-            add_clients(&mut repository, set);
+            index_redis_clients(&mut repository, set);
         }
     }
     (policies.with_namespaces(namespaces).with_repository_purposes(repository), mistakes)

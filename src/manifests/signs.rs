@@ -4,9 +4,9 @@ use crate::kubernetes::has_redis_keyword;
 
 /// For each key in `MANIFEST_KEYS`, true if the key occurs at the top level of a document.
 #[derive(Debug, Default, Clone, Copy)]
-struct TopKeys([bool; KEYS.len()]);
+struct TopLevelKeys([bool; MANIFEST_KEYS.len()]);
 
-const KEYS: [&str; 5] = ["apiVersion", "kind", "metadata", "items", "spec"];
+const MANIFEST_KEYS: [&str; 5] = ["apiVersion", "kind", "metadata", "items", "spec"];
 
 /// The strings that occur only in Helm chart templates.
 const HELM_WORDS: [&str; 9] =
@@ -14,27 +14,27 @@ const HELM_WORDS: [&str; 9] =
 
 /// Returns true if a text begins like a Kubernetes object, a List, or an array of objects. This function does not
 /// allocate.
-pub(super) fn is_manifest(text: &str) -> bool {
-    let keys = find_top_keys(text);
-    let TopKeys([_, kind, _, items, _]) = keys;
-    keys.is_manifest() || (kind && items && text.contains("apiVersion"))
+pub(super) fn looks_like_manifest(text: &str) -> bool {
+    let keys = find_top_level_keys(text);
+    let TopLevelKeys([_, kind, _, items, _]) = keys;
+    keys.are_those_of_a_manifest() || (kind && items && text.contains("apiVersion"))
 }
 
 /// Returns true if a text is the lower half of a workload that a stray `---` has split.
 pub(super) fn is_workload_fragment(text: &str) -> bool {
-    let TopKeys([.., spec]) = find_top_keys(text);
+    let TopLevelKeys([.., spec]) = find_top_level_keys(text);
     let first = text.lines().find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '-']));
     text.contains("containers:") && (spec || first.is_some_and(|line| line.starts_with(' ')))
 }
 
 /// Returns true if a manifest mentions Redis, or is a workload that is cut off before its image.
-pub(super) fn may_hold_redis(text: &str) -> bool {
-    has_redis_keyword(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
+pub(super) fn may_contain_redis(text: &str) -> bool {
+    has_redis_keyword(text.as_bytes()) || (!text.contains("image") && text.lines().any(is_workload_kind_line))
 }
 
 /// Returns true for an object of a common kind that does not mention Redis, and mounts no script that could start
 /// Redis.
-pub(super) fn is_unrelated(text: &str) -> bool {
+pub(super) fn is_clearly_unrelated_to_redis(text: &str) -> bool {
     let kind = text.lines().find_map(|line| line.strip_prefix("kind: "));
     let is_plain = match kind.map(str::trim_end) {
         Some("Service" | "ConfigMap") => true,
@@ -44,7 +44,7 @@ pub(super) fn is_unrelated(text: &str) -> bool {
     is_plain && !has_redis_keyword(text.to_ascii_lowercase().as_bytes())
 }
 
-fn names_workload_kind(line: &str) -> bool {
+fn is_workload_kind_line(line: &str) -> bool {
     let Some((key, value)) = line.split_once(':') else { return false };
     let kind = value.trim_matches([' ', '"', '\'', ',']);
     ["kind", "\"kind\""].contains(&key.trim()) && ["StatefulSet", "Deployment", "DaemonSet", "Pod"].contains(&kind)
@@ -74,13 +74,13 @@ pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
 }
 
 /// Returns the non-NUL ASCII characters of `bytes`, whatever their encoding.
-pub(super) fn to_ascii(bytes: &[u8]) -> String {
+pub(super) fn keep_ascii_characters(bytes: &[u8]) -> String {
     bytes.iter().filter(|byte| **byte != 0 && byte.is_ascii()).map(|byte| char::from(*byte)).collect()
 }
 
 /// Collects the top-level keys of a text, and stops as soon as they identify a manifest.
-fn find_top_keys(text: &str) -> TopKeys {
-    let mut keys = TopKeys::default();
+fn find_top_level_keys(text: &str) -> TopLevelKeys {
+    let mut keys = TopLevelKeys::default();
     let (mut top, mut start) = (None, 0);
     for line in text.split_inclusive(['\n', '\r']) {
         let content = line.trim_start_matches(|letter: char| letter.is_whitespace() || "-\u{FEFF}".contains(letter));
@@ -94,34 +94,34 @@ fn find_top_keys(text: &str) -> TopKeys {
             continue;
         }
         if content.starts_with(['{', '[']) {
-            keys.add_flow(text.as_bytes().get(start - content.len()..).unwrap_or_default());
+            keys.record_flow_style_keys(text.as_bytes().get(start - content.len()..).unwrap_or_default());
             break;
         }
-        keys.add(content.split([':', ' ', '\n']).next().unwrap_or_default().as_bytes());
-        if keys.is_manifest() {
+        keys.record_key(content.split([':', ' ', '\n']).next().unwrap_or_default().as_bytes());
+        if keys.are_those_of_a_manifest() {
             break;
         }
     }
     keys
 }
 
-impl TopKeys {
-    fn is_manifest(self) -> bool {
+impl TopLevelKeys {
+    fn are_those_of_a_manifest(self) -> bool {
         let Self([version, kind, metadata, items, spec]) = self;
         (version && (kind || metadata || items)) || (metadata && (kind || spec))
     }
 
-    fn add(&mut self, raw_key: &[u8]) {
+    fn record_key(&mut self, raw_key: &[u8]) {
         let key = match raw_key.trim_ascii() {
             [b'"' | b'\'', key @ .., b'"' | b'\''] | key => key,
         };
-        for (is_found, name) in self.0.iter_mut().zip(KEYS) {
+        for (is_found, name) in self.0.iter_mut().zip(MANIFEST_KEYS) {
             *is_found |= key.eq_ignore_ascii_case(name.as_bytes());
         }
     }
 
     /// Adds the keys of the outermost mappings in JSON or flow-style YAML.
-    fn add_flow(&mut self, text: &[u8]) {
+    fn record_flow_style_keys(&mut self, text: &[u8]) {
         let (mut depth, mut key_start) = (0_usize, 0);
         let (mut is_quoted, mut is_escaped) = (false, false);
         for (at, byte) in text.iter().enumerate() {
@@ -136,9 +136,9 @@ impl TopKeys {
                 b'}' => depth = depth.saturating_sub(1),
                 b',' => key_start = at + 1,
                 b':' if depth == 1 => {
-                    self.add(text.get(key_start..at).unwrap_or_default());
+                    self.record_key(text.get(key_start..at).unwrap_or_default());
                     key_start = at;
-                    if self.is_manifest() {
+                    if self.are_those_of_a_manifest() {
                         return;
                     }
                 }
@@ -162,7 +162,7 @@ mod tests {
             "// a\n[{\n  \"a\": \"\\\"{\",\n  \"kind\": \"Pod,\n  \"metadata\": {",
             "--- {apiVersion: v1, kind: Pod",
         ] {
-            assert!(is_manifest(text), "{text}");
+            assert!(looks_like_manifest(text), "{text}");
         }
         for text in [
             "services:\n  redis:\n    image: [redis\n",
@@ -170,7 +170,7 @@ mod tests {
             "apiVersion: v2\nname: redis\n",
             "{\"definitions\": {\"apiVersion\": 1, \"kind\": 2}, \"a\": \"kind: b, metadata: c\"}",
         ] {
-            assert!(!is_manifest(text), "{text}");
+            assert!(!looks_like_manifest(text), "{text}");
         }
     }
 

@@ -5,35 +5,35 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::typos::{Effect, Typo};
+use super::typos::{Typo, TypoEffect};
 use crate::kubernetes::has_redis_keyword;
-use crate::yaml::{Diagnostic, Inside, Part, Path, Wanted, find_spans};
+use crate::yaml::{Diagnostic, DocumentRange, Path, ScalarPart, SpanQuery, find_spans};
 
 /// The typos of a document whose locations in the file are not yet known.
 #[derive(Default)]
-pub(super) struct Slips {
+pub(super) struct UnlocatedTypos {
     /// Each typo, with true if the typo keeps a possible Redis workload from being judged.
     typos: Vec<(Typo, bool)>,
-    wanted: Vec<Wanted>,
+    wanted: Vec<SpanQuery>,
 }
 
 /// A typo with its location in the file.
-pub(super) struct Located {
+pub(super) struct LocatedTypo {
     pub(super) diagnostic: Diagnostic,
-    pub(super) effect: Effect,
+    pub(super) effect: TypoEffect,
     pub(super) hides_redis: bool,
 }
 
-impl Slips {
+impl UnlocatedTypos {
     /// Adds the typos of `object`, which is at `path` in its document.
-    pub(super) fn add(&mut self, typos: Vec<Typo>, path: &Path, object: &Value) {
-        let is_hidden = typos.iter().any(|typo| typo.effect == Effect::Hidden);
+    pub(super) fn add_object_typos(&mut self, typos: Vec<Typo>, path: &Path, object: &Value) {
+        let is_hidden = typos.iter().any(|typo| typo.effect == TypoEffect::PreventsJudging);
         let is_redis = is_hidden && has_redis_keyword(object.to_string().as_bytes());
         for typo in typos {
-            let mut keys = path.keys();
+            let mut keys = path.to_key_strings();
             keys.extend(typo.at.segments());
-            self.wanted.push(Wanted { keys, inside: Inside::Whole });
-            let hides_redis = is_redis && typo.effect == Effect::Hidden;
+            self.wanted.push(SpanQuery { keys, inside: ScalarPart::Whole });
+            let hides_redis = is_redis && typo.effect == TypoEffect::PreventsJudging;
             self.typos.push((typo, hides_redis));
         }
     }
@@ -43,14 +43,14 @@ impl Slips {
     }
 
     /// Finds the location of each typo in the document, which is the range `part` of the file's `bytes`.
-    pub(super) fn locate(self, file: &Arc<str>, bytes: &[u8], part: Part) -> Vec<Located> {
+    pub(super) fn locate_in_file(self, file: &Arc<str>, bytes: &[u8], part: DocumentRange) -> Vec<LocatedTypo> {
         if self.is_empty() {
             return Vec::new();
         }
         let mut located = Vec::with_capacity(self.typos.len());
         for ((typo, hides_redis), span) in self.typos.into_iter().zip(find_spans(bytes, part, &self.wanted)) {
             let diagnostic = Diagnostic::new(Path::default(), typo.message).with_location(file, span);
-            located.push(Located { diagnostic, effect: typo.effect, hides_redis });
+            located.push(LocatedTypo { diagnostic, effect: typo.effect, hides_redis });
         }
         located
     }
@@ -58,11 +58,11 @@ impl Slips {
 
 /// Uses the `notes` about duplicate keys to detect two objects with no separator between them. Such text parses as the
 /// second object alone.
-pub(super) fn find_lost_object(notes: &[Diagnostic]) -> Option<Diagnostic> {
+pub(super) fn find_missing_object_separator(notes: &[Diagnostic]) -> Option<Diagnostic> {
     let paths: BTreeSet<&Path> = notes.iter().map(|note| &note.path).collect();
     for note in notes {
         let object = note.path.parent();
-        let separator = match object.keys().as_slice() {
+        let separator = match object.to_key_strings().as_slice() {
             [] => "---",
             [items, _] if items == "items" => "- ",
             _ => continue,

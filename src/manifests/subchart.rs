@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::ManifestDocument;
 use super::set::ManifestSet;
 use crate::workload::ParentChart;
 
@@ -36,11 +36,11 @@ const SERVER_KEYS: [&str; 10] = [
 impl ManifestSet {
     /// Lists the common values keys for Redis that the chart probably ignores, because no subchart and no workload
     /// template in this rendering is named after them.
-    pub(crate) fn list_unread_keys(&self) -> Vec<&'static str> {
+    pub(crate) fn list_values_keys_ignored_by_chart(&self) -> Vec<&'static str> {
         let mut unread = SERVER_KEYS.to_vec();
-        for template in self.candidates().filter_map(Document::find_template) {
+        for template in self.redis_candidate_documents().filter_map(ManifestDocument::find_helm_template_path) {
             let path = template.split_once('/').map_or("", |(_, path)| path);
-            match list_subcharts(&template).first() {
+            match list_subcharts_in_template_path(&template).first() {
                 Some(subchart) => unread.retain(|key| key != subchart),
                 None => unread.retain(|key| !path.contains(key)),
             }
@@ -49,11 +49,11 @@ impl ManifestSet {
     }
 }
 
-impl Document {
+impl ManifestDocument {
     /// Returns the chart or subchart that rendered this document. `values` are the merged values of the release.
-    pub(super) fn find_chart(&self, values: Option<Value>, unread_keys: Vec<&'static str>) -> RenderedChart {
-        let template = self.find_template().unwrap_or_default();
-        let subcharts = list_subcharts(&template);
+    pub(super) fn find_rendering_chart(&self, values: Option<Value>, unread_keys: Vec<&'static str>) -> RenderedChart {
+        let template = self.find_helm_template_path().unwrap_or_default();
+        let subcharts = list_subcharts_in_template_path(&template);
         if subcharts.is_empty() {
             return RenderedChart { parent: None, values, unread_keys, assuming: None };
         }
@@ -68,7 +68,7 @@ impl Document {
 }
 
 /// Lists the names or aliases of the subcharts in a template's path, the outermost first.
-pub(crate) fn list_subcharts(template_path: &str) -> Vec<&str> {
+pub(crate) fn list_subcharts_in_template_path(template_path: &str) -> Vec<&str> {
     let (mut subcharts, mut folders) = (Vec::new(), template_path.split('/').skip(1));
     while folders.next() == Some("charts") {
         subcharts.extend(folders.next());

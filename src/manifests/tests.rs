@@ -37,8 +37,8 @@ fn reads_documents_and_lists_of_all_shapes() {
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(manifests.diagnostics, []);
     assert_eq!(object_names(&manifests), ["a", "b", "c", "d", "e"]);
-    assert_eq!(manifests.objects, 5);
-    assert_eq!(manifests.documents[4].value()["kind"], "Pod");
+    assert_eq!(manifests.object_count, 5);
+    assert_eq!(manifests.documents[4].load_object()["kind"], "Pod");
     let lines: Vec<usize> = manifests.documents.iter().map(|document| document.line).collect();
     assert_eq!(lines, [3, 10, 10, 18, 19]);
 }
@@ -50,7 +50,7 @@ fn reads_concatenated_json_documents() {
     let manifests = Manifests::parse("a.json", &format!("{config_map}\n{config_map:#}"));
     assert_eq!(manifests.diagnostics, []);
     assert_eq!(object_names(&manifests), ["a", "a"]);
-    assert_eq!(**manifests.documents[0].value(), config_map);
+    assert_eq!(**manifests.documents[0].load_object(), config_map);
 }
 
 #[test]
@@ -58,11 +58,11 @@ fn parses_numbers_as_the_api_server_does() {
     let text = format!("{CONFIG_MAP}data: {{a: 0755, b: 1000.0, c: 1.5, d: 1e3, e: '007', f: 0o17}}\n");
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(
-        manifests.documents[0].value()["data"],
+        manifests.documents[0].load_object()["data"],
         json!({"a": 493, "b": 1000, "c": 1.5, "d": 1000, "e": "007", "f": 15})
     );
     let manifests = Manifests::parse("a.json", r#"{"apiVersion": "v1", "kind": "X", "spec": 1000.0}"#);
-    assert_eq!(manifests.documents[0].value()["spec"], json!(1000));
+    assert_eq!(manifests.documents[0].load_object()["spec"], json!(1000));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn explicit_keys_override_merged_keys() {
     let text = format!("{CONFIG_MAP}data: &data {{a: b, c: d}}\nbinaryData: {{<<: *data, c: e}}\n");
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(manifests.diagnostics, []);
-    assert_eq!(manifests.documents[0].value()["binaryData"], json!({"a": "b", "c": "e"}));
+    assert_eq!(manifests.documents[0].load_object()["binaryData"], json!({"a": "b", "c": "e"}));
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn reports_the_location_of_invalid_utf8() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.yaml");
     fs::write(&file, [CONFIG_MAP.as_bytes(), b"---\nx: \xFF\n---\n", CONFIG_MAP.as_bytes()].concat()).unwrap();
-    let manifests = Manifests::read(std::slice::from_ref(&file));
+    let manifests = Manifests::read_keeping_all_objects(std::slice::from_ref(&file));
     assert_eq!(object_names(&manifests), ["a", "a"]);
     let note = manifests.notes[0].to_string();
     assert!(note.starts_with(&format!("{}:5:4: this character is not UTF-8", file.display())), "{note}");
@@ -153,7 +153,11 @@ fn folders_are_walked_in_order_without_hidden_ones_and_loops() {
     write("README.md", "text");
     std::os::unix::fs::symlink(folder.path(), folder.path().join("b/loop")).unwrap();
     std::os::unix::fs::symlink("nowhere", folder.path().join("z.yaml")).unwrap();
-    let manifests = Manifests::read(&[folder.path().to_owned(), folder.path().join("a.yaml"), "absent.yaml".into()]);
+    let manifests = Manifests::read_keeping_all_objects(&[
+        folder.path().to_owned(),
+        folder.path().join("a.yaml"),
+        "absent.yaml".into(),
+    ]);
     assert_eq!(object_names(&manifests), ["a", "c", "d"]);
     let reported: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
     let dangling = format!("{}: there is no such file or folder", folder.path().join("z.yaml").display());
@@ -282,7 +286,7 @@ fn locates_places_in_later_documents_and_deleted_files() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.yaml");
     fs::write(&file, &text).unwrap();
-    let manifests = Manifests::read(std::slice::from_ref(&file));
+    let manifests = Manifests::read_keeping_all_objects(std::slice::from_ref(&file));
     fs::remove_file(&file).unwrap();
     let place = Place::new(manifests.documents[1].name.clone(), Pointer::new("/metadata/name"));
     let located = locate_places(&[(&manifests.documents[1], &place)]);
@@ -303,8 +307,8 @@ fn rereads_unreferenced_objects_on_look_up() {
     {
         fs::write(folder.path().join(file), text).unwrap();
     }
-    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
-    let workloads = set.workloads();
+    let set = ManifestSet::read_paths(&[folder.path().to_owned()], Some("shop"));
+    let workloads = set.redis_workloads();
     assert_eq!(workloads.len(), 1);
     let look = |kind, version, name| {
         let name = ObjectRef::new(version, kind, "shop", name);
@@ -316,9 +320,9 @@ fn rereads_unreferenced_objects_on_look_up() {
     let all = Lookup::All(Kind::find("apps", "StatefulSet").unwrap(), "shop".to_owned());
     assert_eq!(workloads[0].inventory().look(&all).found().map(<[_]>::len), Some(2));
     // An object whose file was deleted after the set was read is absent.
-    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
+    let set = ManifestSet::read_paths(&[folder.path().to_owned()], Some("shop"));
     fs::remove_file(folder.path().join("b.yaml")).unwrap();
-    let workloads = set.workloads();
+    let workloads = set.redis_workloads();
     let web = Lookup::Object(ObjectRef::new("apps/v1", "StatefulSet", "shop", "web"));
     assert_eq!(workloads[0].inventory().look(&web), Seen::Absent);
 }
@@ -332,8 +336,8 @@ fn a_repeated_object_is_listed_once() {
     for copy in 0..100 {
         fs::write(folder.path().join(format!("copy-{copy}.yaml")), service(7)).unwrap();
     }
-    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
-    let listed = set.list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
+    let set = ManifestSet::read_paths(&[folder.path().to_owned()], Some("shop"));
+    let listed = set.look_up_list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
     assert_eq!(listed.iter().map(|service| service["spec"]["port"].as_u64().unwrap()).collect::<Vec<_>>(), [100, 7]);
 }
 
@@ -349,9 +353,9 @@ fn keeps_objects_that_do_not_mention_redis_only_if_relevant() {
         text += &["---\napiVersion: apps/v1\nkind: Deployment\n", &workload, "\n"].concat();
     }
     fs::write(folder.path().join("all.yaml"), text).unwrap();
-    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
-    assert_eq!(set.candidates().map(|document| &*document.name.name).collect::<Vec<_>>(), ["graph"]);
-    let listed = set.list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
+    let set = ManifestSet::read_paths(&[folder.path().to_owned()], Some("shop"));
+    assert_eq!(set.redis_candidate_documents().map(|document| &*document.name.name).collect::<Vec<_>>(), ["graph"]);
+    let listed = set.look_up_list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
     assert_eq!(listed.len(), 1);
     assert_eq!(listed[0]["spec"], serde_json::json!({"selector": {"app": "graph"}, "type": "NodePort"}));
     assert_eq!(set.documents_of_kind("Service").filter(|document| document.value.get().is_some()).count(), 1);
@@ -365,7 +369,12 @@ fn format_objects_and_messages(manifests: &Manifests) -> Vec<String> {
     for document in &manifests.documents {
         let place = Place::new(document.name.clone(), Pointer::new("/metadata/name"));
         let location = locate_places(&[(document, &place)]);
-        lines.push(format!("{} {:?} {location:?} {}", document.line, document.address(), document.peek()["metadata"]));
+        lines.push(format!(
+            "{} {:?} {location:?} {}",
+            document.line,
+            document.start_line_and_yaml_path(),
+            document.load_object_without_caching()["metadata"]
+        ));
     }
     lines
 }
@@ -393,8 +402,11 @@ fn a_large_list_reads_the_same_item_by_item_and_keeps_only_redis() {
         (yaml.replace("\n\n", "\n- [\n"), 0),
     ] {
         fs::write(&paths[0], text).unwrap();
-        let chosen = Manifests::read_chosen(&paths, keep::choose);
-        assert_eq!(chosen.documents.iter().filter(|document| document.is_kept()).count(), kept);
-        assert_eq!(format_objects_and_messages(&chosen), format_objects_and_messages(&Manifests::read(&paths)));
+        let chosen = Manifests::read_with_retention(&paths, keep::choose_object_retention);
+        assert_eq!(chosen.documents.iter().filter(|document| document.is_object_in_memory()).count(), kept);
+        assert_eq!(
+            format_objects_and_messages(&chosen),
+            format_objects_and_messages(&Manifests::read_keeping_all_objects(&paths))
+        );
     }
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::engine::IGNORE;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
-use crate::yaml::{find_invisible, find_misspelt};
+use crate::yaml::{describe_invisible_character, find_correct_spelling};
 
 const POD_FIELDS: &str = "containers initContainers ephemeralContainers volumes affinity tolerations nodeSelector \
     securityContext serviceAccountName topologySpreadConstraints terminationGracePeriodSeconds priorityClassName";
@@ -21,37 +21,37 @@ const SPEC_FIELDS: &str =
 pub(super) struct Typo {
     pub(super) at: Pointer,
     pub(super) message: String,
-    pub(super) effect: Effect,
+    pub(super) effect: TypoEffect,
 }
 
 /// The consequence of a typo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(super) enum TypoEffect {
     /// The object is valid, but the mistyped field or annotation has no effect.
     Unused,
     /// The API server rejects the object, but Plimsoll still judges it.
     Refused,
     /// The object, or its containers, can't be judged.
-    Hidden,
+    PreventsJudging,
 }
 
 impl Typo {
-    fn new(at: Pointer, message: String, effect: Effect) -> Self {
+    fn new(at: Pointer, message: String, effect: TypoEffect) -> Self {
         Self { at, message, effect }
     }
 }
 
 /// Returns true if a value has an `apiVersion` and a `kind`.
-pub(super) fn is_object(value: &Value) -> bool {
+pub(super) fn has_api_version_and_kind(value: &Value) -> bool {
     !text_at(value, "/apiVersion").is_empty() && !text_at(value, "/kind").is_empty()
 }
 
 /// Returns the typo in `apiVersion`, `kind` or `items` that keeps a value from being a Kubernetes object; `None` for a
 /// valid object and for other data, such as chart values.
-pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Typo> {
-    let contains_objects = array_at(value, "/items").iter().any(is_object);
-    if !is_object(value) {
-        return find_missing_header(value, contains_objects);
+pub(super) fn find_api_version_or_kind_typo(value: &Value, mentions_redis: bool) -> Option<Typo> {
+    let contains_objects = array_at(value, "/items").iter().any(has_api_version_and_kind);
+    if !has_api_version_and_kind(value) {
+        return find_missing_api_version_or_kind(value, contains_objects);
     }
     let (version, kind) = (text_at(value, "/apiVersion"), text_at(value, "/kind"));
     let group = version.split_once('/').map_or("", |(group, _)| group);
@@ -59,10 +59,10 @@ pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Ty
         return None;
     }
     if kind.ends_with("List") && !group.contains('.') {
-        return find_hidden_items(value);
+        return find_misplaced_list_items(value);
     }
     let in_group = Kind::all().iter().filter(|known| known.group() == group).map(|known| known.name);
-    let meant = if contains_objects { Some("List") } else { find_misspelt(kind, in_group) };
+    let meant = if contains_objects { Some("List") } else { find_correct_spelling(kind, in_group) };
     let advice = match meant {
         Some(meant) => format!("did you mean `{meant}`?"),
         // Only Kubernetes itself has groups without a dot.
@@ -73,23 +73,24 @@ pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Ty
             None => return None,
         },
     };
-    let message = format!("{version} has no kind {}; {advice}", quote(kind));
-    Some(Typo::new(Pointer::new("/kind"), message, Effect::Hidden))
+    let message = format!("{version} has no kind {}; {advice}", quote_name_for_message(kind));
+    Some(Typo::new(Pointer::new("/kind"), message, TypoEffect::PreventsJudging))
 }
 
 /// Returns a typo if the objects of a List are not in an array under `items`.
-fn find_hidden_items(list: &Value) -> Option<Typo> {
+fn find_misplaced_list_items(list: &Value) -> Option<Typo> {
     let mut fields = list.as_object()?.iter();
-    let (key, _) =
-        fields.find(|(_, field)| is_object(field) || field.as_array().is_some_and(|all| all.iter().any(is_object)))?;
+    let (key, _) = fields.find(|(_, field)| {
+        has_api_version_and_kind(field) || field.as_array().is_some_and(|all| all.iter().any(has_api_version_and_kind))
+    })?;
     let message = match key.as_str() {
         "items" => "`items` must be a list; start each object with `- `".to_owned(),
-        _ => format!("{} is not a field of a List; did you mean `items`?", quote(key)),
+        _ => format!("{} is not a field of a List; did you mean `items`?", quote_name_for_message(key)),
     };
-    Some(Typo::new(Pointer::root().key(key), message, Effect::Hidden))
+    Some(Typo::new(Pointer::root().key(key), message, TypoEffect::PreventsJudging))
 }
 
-fn find_missing_header(value: &Value, contains_objects: bool) -> Option<Typo> {
+fn find_missing_api_version_or_kind(value: &Value, contains_objects: bool) -> Option<Typo> {
     if !contains_objects && !value.get("metadata").is_some_and(Value::is_object) {
         return None;
     }
@@ -109,33 +110,33 @@ fn find_missing_header(value: &Value, contains_objects: bool) -> Option<Typo> {
         }
         (None, None) => return None,
     };
-    Some(Typo::new(Pointer::root(), message, if has_body { Effect::Hidden } else { Effect::Refused }))
+    Some(Typo::new(Pointer::root(), message, if has_body { TypoEffect::PreventsJudging } else { TypoEffect::Refused }))
 }
 
 /// Finds the typos in an object of a kind that Plimsoll knows.
 pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     let mut typos = Vec::new();
     for field in ["/metadata/name", "/metadata/namespace"] {
-        let wrong = json::at(object, field).and_then(|value| find_wrong_type(value, || Pointer::new(field)));
-        typos.extend(wrong.map(|typo| Typo { effect: Effect::Hidden, ..typo }));
+        let wrong = json::at(object, field).and_then(|value| typo_if_not_string(value, || Pointer::new(field)));
+        typos.extend(wrong.map(|typo| Typo { effect: TypoEffect::PreventsJudging, ..typo }));
     }
-    find_wrong_labels(&mut typos, object, &Pointer::root());
+    collect_non_string_labels_and_annotations(&mut typos, object, &Pointer::root());
     let Some(template) = kind.template.map(Pointer::new) else { return typos };
     let pod = template.key("spec");
-    if let Some(typo) = find_hidden_containers(object, &pod.key("containers")) {
+    if let Some(typo) = find_misplaced_containers(object, &pod.key("containers")) {
         typos.push(typo);
         return typos;
     }
     if template != Pointer::root() {
-        find_wrong_labels(&mut typos, object, &template);
-        find_misspelt_fields(&mut typos, object, &Pointer::new("/spec"), SPEC_FIELDS);
+        collect_non_string_labels_and_annotations(&mut typos, object, &template);
+        collect_misspelt_fields(&mut typos, object, &Pointer::new("/spec"), SPEC_FIELDS);
         typos.extend(find_quoted_number(object, Pointer::new("/spec/replicas")));
     }
-    find_misspelt_fields(&mut typos, object, &pod, POD_FIELDS);
+    collect_misspelt_fields(&mut typos, object, &pod, POD_FIELDS);
     for containers in [pod.key("containers"), pod.key("initContainers")] {
         for (index, container) in array_at(object, containers.as_str()).iter().enumerate() {
             let at = containers.key(index);
-            find_misspelt_fields(&mut typos, object, &at, CONTAINER_FIELDS);
+            collect_misspelt_fields(&mut typos, object, &at, CONTAINER_FIELDS);
             for port in 0..array_at(container, "/ports").len() {
                 typos.extend(find_quoted_number(object, at.key("ports").key(port).key("containerPort")));
             }
@@ -145,11 +146,11 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
 }
 
 /// Returns the typo that explains why an object has an image but no containers at the pointer `containers`.
-fn find_hidden_containers(object: &Value, containers: &Pointer) -> Option<Typo> {
+fn find_misplaced_containers(object: &Value, containers: &Pointer) -> Option<Typo> {
     if !array_at(object, containers.as_str()).is_empty() {
         return None;
     }
-    let image = find_image(object, &Pointer::root())?;
+    let image = find_image_key(object, &Pointer::root())?;
     let mut at = Pointer::root();
     for key in containers.segments() {
         if let Some(typo) = at.find(object).and_then(|around| find_misspelt_key(around, &at, &key)) {
@@ -160,20 +161,23 @@ fn find_hidden_containers(object: &Value, containers: &Pointer) -> Option<Typo> 
     let message = if containers.find(object).is_some_and(Value::is_object) {
         "`containers` must be a list; start each container with `- `".to_owned()
     } else {
-        format!("this image is not under {}; check the keys above it and their indentation", dotted(containers))
+        format!(
+            "this image is not under {}; check the keys above it and their indentation",
+            format_dotted_path(containers)
+        )
     };
-    Some(Typo::new(image, message, Effect::Hidden))
+    Some(Typo::new(image, message, TypoEffect::PreventsJudging))
 }
 
 /// Finds an `image` key, skipping the fields that may validly have an image without any `containers`, as in a patch.
-fn find_image(value: &Value, at: &Pointer) -> Option<Pointer> {
+fn find_image_key(value: &Value, at: &Pointer) -> Option<Pointer> {
     const OTHERS: [&str; 6] = ["initContainers", "ephemeralContainers", "volumes", "status", "labels", "annotations"];
     if let Value::Array(items) = value {
-        return items.iter().enumerate().find_map(|(index, item)| find_image(item, &at.key(index)));
+        return items.iter().enumerate().find_map(|(index, item)| find_image_key(item, &at.key(index)));
     }
     for (key, below) in value.as_object()?.iter().filter(|(key, _)| !OTHERS.contains(&key.as_str())) {
         let is_image = key.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '-') == "image";
-        let found = if is_image && below.is_string() { Some(at.key(key)) } else { find_image(below, &at.key(key)) };
+        let found = if is_image && below.is_string() { Some(at.key(key)) } else { find_image_key(below, &at.key(key)) };
         if found.is_some() {
             return found;
         }
@@ -184,64 +188,67 @@ fn find_image(value: &Value, at: &Pointer) -> Option<Pointer> {
 /// Finds a key of `mapping` that is a misspelling of `required_key`.
 fn find_misspelt_key(mapping: &Value, at: &Pointer, required_key: &str) -> Option<Typo> {
     let mut keys = mapping.as_object()?.keys();
-    let key = keys.find(|key| find_misspelt(key, [required_key]).is_some() || hides_name(key, required_key))?;
-    Some(Typo::new(at.key(key), describe_field(key, at, required_key), Effect::Hidden))
+    let key = keys.find(|key| {
+        find_correct_spelling(key, [required_key]).is_some() || differs_only_by_invisible_characters(key, required_key)
+    })?;
+    Some(Typo::new(at.key(key), format_unknown_field_message(key, at, required_key), TypoEffect::PreventsJudging))
 }
 
 /// Returns true if `key` differs from `name` only by invisible characters.
-fn hides_name(key: &str, name: &str) -> bool {
-    find_invisible(key).is_some() && key.chars().filter(char::is_ascii_graphic).eq(name.chars())
+fn differs_only_by_invisible_characters(key: &str, name: &str) -> bool {
+    describe_invisible_character(key).is_some() && key.chars().filter(char::is_ascii_graphic).eq(name.chars())
 }
 
-fn find_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, known_fields: &str) {
+fn collect_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, known_fields: &str) {
     for key in at.find(object).and_then(Value::as_object).into_iter().flat_map(|mapping| mapping.keys()) {
-        let hidden = known_fields.split(' ').find(|field| !key.is_ascii() && hides_name(key, field));
-        let Some(meant) = hidden.or_else(|| find_misspelt(key, known_fields.split(' '))) else { continue };
-        let effect = if meant == "image" { Effect::Hidden } else { Effect::Refused };
-        typos.push(Typo::new(at.key(key), describe_field(key, at, meant), effect));
+        let hidden =
+            known_fields.split(' ').find(|field| !key.is_ascii() && differs_only_by_invisible_characters(key, field));
+        let Some(meant) = hidden.or_else(|| find_correct_spelling(key, known_fields.split(' '))) else { continue };
+        let effect = if meant == "image" { TypoEffect::PreventsJudging } else { TypoEffect::Refused };
+        typos.push(Typo::new(at.key(key), format_unknown_field_message(key, at, meant), effect));
     }
 }
 
-fn describe_field(key: &str, at: &Pointer, intended_field: &str) -> String {
+fn format_unknown_field_message(key: &str, at: &Pointer, intended_field: &str) -> String {
     let parent = match at.as_str() {
         "" => "a Kubernetes object".to_owned(),
         "/spec/template/spec" => "a Pod".to_owned(),
         path if path.contains("ontainers/") => "a container".to_owned(),
-        _ => format!("`{}`", dotted(at)),
+        _ => format!("`{}`", format_dotted_path(at)),
     };
-    format!("{} is not a field of {parent}; did you mean `{intended_field}`?", quote(key))
+    format!("{} is not a field of {parent}; did you mean `{intended_field}`?", quote_name_for_message(key))
 }
 
 /// Quotes a name for a message, and points out any invisible character in it.
-fn quote(name: &str) -> String {
+fn quote_name_for_message(name: &str) -> String {
     let shown: String = name.chars().take(64).collect();
-    match find_invisible(name) {
+    match describe_invisible_character(name) {
         Some(character) => format!("`{shown}`, with {character},"),
         None => format!("`{shown}`"),
     }
 }
 
-fn dotted(at: &Pointer) -> String {
+fn format_dotted_path(at: &Pointer) -> String {
     at.segments().collect::<Vec<_>>().join(".")
 }
 
-fn find_wrong_labels(typos: &mut Vec<Typo>, object: &Value, at: &Pointer) {
+fn collect_non_string_labels_and_annotations(typos: &mut Vec<Typo>, object: &Value, at: &Pointer) {
     for field in ["metadata/labels", "metadata/annotations"] {
         let at = at.join(field);
         for (key, value) in at.find(object).and_then(Value::as_object).into_iter().flatten() {
-            typos.extend(find_wrong_type(value, || at.key(key)));
+            typos.extend(typo_if_not_string(value, || at.key(key)));
         }
     }
 }
 
-fn find_wrong_type(value: &Value, at: impl FnOnce() -> Pointer) -> Option<Typo> {
-    let (type_name, at) = (wrong_type(value)?, at());
+fn typo_if_not_string(value: &Value, at: impl FnOnce() -> Pointer) -> Option<Typo> {
+    let (type_name, at) = (describe_non_string_type(value)?, at());
     let message = format!("the API server refuses {type_name} where a string belongs ({at}); write it in quotes");
-    Some(Typo::new(at, message, Effect::Refused))
+    Some(Typo::new(at, message, TypoEffect::Refused))
 }
 
 /// Returns the type of a value in words, such as `a number`; `None` for a string or null.
-pub(super) fn wrong_type(value: &Value) -> Option<&'static str> {
+pub(super) fn describe_non_string_type(value: &Value) -> Option<&'static str> {
     match value {
         Value::Number(_) => Some("a number"),
         Value::Bool(_) => Some("true or false (`yes`, `no`, `on` and `off` without quotes)"),
@@ -254,15 +261,15 @@ fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
     // Other strings may be placeholders.
     text_at(object, at.as_str()).parse::<u32>().ok()?;
     let message = format!("the API server refuses a string where a number belongs ({at}); remove the quotes");
-    Some(Typo::new(at, message, Effect::Refused))
+    Some(Typo::new(at, message, TypoEffect::Refused))
 }
 
 /// Finds the ignore annotations that have no effect because they are misplaced or misspelt.
-pub(super) fn find_misplaced_ignores(object: &Value, name: &ObjectRef, kind: &Kind) -> Vec<Typo> {
+pub(super) fn find_ineffective_ignore_annotations(object: &Value, name: &ObjectRef, kind: &Kind) -> Vec<Typo> {
     let mut places = Vec::new();
     // Owned objects are skipped, because controllers copy annotations to the objects that they create.
     if json::at(object, "/metadata/ownerReferences").is_none() {
-        find_ignores(&mut places, object, &Pointer::root());
+        collect_ignore_annotation_pointers(&mut places, object, &Pointer::root());
     }
     let annotations = Pointer::new("/metadata/annotations");
     let counted = annotations.key(IGNORE).find(object).filter(|_| kind.can_have_findings());
@@ -272,28 +279,28 @@ pub(super) fn find_misplaced_ignores(object: &Value, name: &ObjectRef, kind: &Ki
         let message = if !kind.can_have_findings() {
             format!("{key} has no effect on a {}; it belongs in metadata.annotations of the workload", name.kind)
         } else if parent == annotations {
-            format!("annotation {} has no effect; did you mean `{IGNORE}`?", quote(&key))
+            format!("annotation {} has no effect; did you mean `{IGNORE}`?", quote_name_for_message(&key))
         } else {
             format!(
                 "{key} has no effect in {}; it belongs in metadata.annotations of the {}",
-                dotted(&parent),
+                format_dotted_path(&parent),
                 name.kind
             )
         };
-        typos.push(Typo::new(at, message, Effect::Unused));
+        typos.push(Typo::new(at, message, TypoEffect::Unused));
     }
     typos
 }
 
-fn find_ignores(places: &mut Vec<Pointer>, value: &Value, at: &Pointer) {
+fn collect_ignore_annotation_pointers(places: &mut Vec<Pointer>, value: &Value, at: &Pointer) {
     for (index, item) in value.as_array().into_iter().flatten().enumerate() {
-        find_ignores(places, item, &at.key(index));
+        collect_ignore_annotation_pointers(places, item, &at.key(index));
     }
     for (key, below) in value.as_object().into_iter().flatten().filter(|(key, _)| *key != "managedFields") {
-        if (key.starts_with("plimsol") && key.ends_with("ignore")) || find_misspelt(key, [IGNORE]).is_some() {
+        if (key.starts_with("plimsol") && key.ends_with("ignore")) || find_correct_spelling(key, [IGNORE]).is_some() {
             places.push(at.key(key));
         } else if below.is_object() || below.is_array() {
-            find_ignores(places, below, &at.key(key));
+            collect_ignore_annotation_pointers(places, below, &at.key(key));
         }
     }
 }

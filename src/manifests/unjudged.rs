@@ -6,87 +6,89 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::document::CLUSTER;
+use super::document::CLUSTER_FILE_NAME;
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, array_at, json, text_at};
-use crate::operators::resource_of;
+use crate::operators::find_owning_operator_resource;
 use crate::rules::Ruleset;
 use crate::workload::{Reading, is_operators, is_redis_enterprise_server, is_template_placeholder};
 use crate::yaml::{Diagnostic, Position, Span};
 
-const SERVERS: [&str; 3] = ["redis", "valkey", "keydb"];
+const SERVER_NAMES: [&str; 3] = ["redis", "valkey", "keydb"];
 /// The words in the names of programs that work with a Redis server but are not servers themselves.
-const COMPANIONS: [&str; 8] = ["exporter", "metrics", "client", "cli", "proxy", "operator", "insight", "commander"];
+const COMPANION_WORDS: [&str; 8] =
+    ["exporter", "metrics", "client", "cli", "proxy", "operator", "insight", "commander"];
 
 /// An object that may run Redis, and is either skipped or judged under another API version.
 #[derive(Debug, Clone)]
-pub(crate) struct Unjudged {
+pub(crate) struct UnjudgedObject {
     pub(super) file: Arc<str>,
     /// The 1-based line on which the object's document starts; 0 for an object of a cluster.
     pub(super) line: usize,
     /// The object's API version, kind, namespace and name, as written.
     pub(super) name: ObjectRef,
-    pub(super) reason: Reason,
+    pub(super) reason: UnjudgedReason,
 }
 
 /// The reason why an object can't be judged as written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reason {
+pub(crate) enum UnjudgedReason {
     /// Plimsoll does not know the kind, but the object's Pod template runs Redis.
     UnknownKind,
     /// The object is a Job or CronJob that starts a Redis server. A Job is meant to finish, and a server is not.
     Job,
     /// An unsupported operator creates Redis workloads from the object. The object can fail a run from this ruleset on.
-    Operator(Ruleset),
+    UnsupportedOperator(Ruleset),
     /// The object is a Kustomization, which must be built first.
     Kustomization,
     /// A container's name suggests a Redis server, but its image is a placeholder.
-    Placeholder,
+    PlaceholderImage,
     /// The object's API version is no longer served, so the object is judged under the API version given here.
-    Former(&'static str),
+    RemovedApiVersion(&'static str),
 }
 
-impl Reason {
+impl UnjudgedReason {
     /// Returns the reason why an object can't be judged as written; `None` if it can be, or is unrelated to Redis.
-    pub(super) fn of(name: &ObjectRef, object: &Value) -> Option<Self> {
+    pub(super) fn for_object(name: &ObjectRef, object: &Value) -> Option<Self> {
         if let Some(version) = Kind::successor(&name.api_version, &name.kind) {
-            return runs_redis(object).then_some(Self::Former(version));
+            return pod_template_may_run_redis(object).then_some(Self::RemovedApiVersion(version));
         }
         if let Some(template) = Kind::of(name).and_then(|kind| kind.template) {
             let containers =
                 json::at(object, template).map_or(&[] as &[Value], |pod| array_at(pod, "/spec/containers"));
-            let is_hidden = containers.iter().any(may_hide_server)
+            let is_hidden = containers.iter().any(is_placeholder_image_for_redis)
                 && matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis);
-            return is_hidden.then_some(Self::Placeholder);
+            return is_hidden.then_some(Self::PlaceholderImage);
         }
         // An intermediate object such as a ValkeyNode is skipped: the resource above it and the workload below it are
         // both judged.
-        if Kind::of(name).is_some() || resource_of(object).is_some() {
+        if Kind::of(name).is_some() || find_owning_operator_resource(object).is_some() {
             return None;
         }
         if name.kind == "Kustomization" && name.group() == "kustomize.config.k8s.io" {
             return Some(Self::Kustomization);
         }
         if is_operators(name, object) {
-            return Some(Self::Operator(Ruleset::FIRST));
+            return Some(Self::UnsupportedOperator(Ruleset::FIRST));
         }
         if is_redis_enterprise_server(name) {
-            return Some(Self::Operator(Ruleset::V0_3));
+            return Some(Self::UnsupportedOperator(Ruleset::V0_3));
         }
         if name.group() == "batch" {
             // Most Jobs with a Redis image run a client, so only a Job with a server is reported.
             let job = json::at(object, "/spec/jobTemplate").unwrap_or(object);
-            let workload = read_template(job).and_then(Reading::workload);
+            let workload = read_pod_template_as_deployment(job).and_then(Reading::workload);
             return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
         }
         // An OpenShift Template has a list of objects under `objects`.
-        let is_unknown = runs_redis(object) || array_at(object, "/objects").iter().any(runs_redis);
+        let is_unknown =
+            pod_template_may_run_redis(object) || array_at(object, "/objects").iter().any(pod_template_may_run_redis);
         is_unknown.then_some(Self::UnknownKind)
     }
 }
 
 /// Returns true if a container's image name is a placeholder, and the placeholder or the container's name suggests a
 /// Redis server.
-fn may_hide_server(container: &Value) -> bool {
+fn is_placeholder_image_for_redis(container: &Value) -> bool {
     let image = text_at(container, "/image");
     // A placeholder for only the registry or the tag still leaves the program recognisable.
     let name = image.rsplit('/').next().and_then(|last| last.split(':').next()).unwrap_or_default();
@@ -96,14 +98,14 @@ fn may_hide_server(container: &Value) -> bool {
     let names = format!("{} {image}", text_at(container, "/name")).to_ascii_lowercase().replace("image", " ");
     let words: Vec<&str> = names.split(|letter: char| !letter.is_ascii_alphabetic()).collect();
     let runs_client = ["/command/0", "/args/0"].iter().any(|first| text_at(container, first).ends_with("-cli"));
-    words.iter().any(|word| SERVERS.contains(word))
-        && !words.iter().any(|word| COMPANIONS.contains(word))
+    words.iter().any(|word| SERVER_NAMES.contains(word))
+        && !words.iter().any(|word| COMPANION_WORDS.contains(word))
         && !runs_client
 }
 
 /// Returns true if the Pod template of an object of any kind runs Redis, or may run Redis.
-fn runs_redis(object: &Value) -> bool {
-    match read_template(object) {
+fn pod_template_may_run_redis(object: &Value) -> bool {
+    match read_pod_template_as_deployment(object) {
         Some(Reading::Workload(workload)) => !workload.is_dragonfly(),
         Some(Reading::Undecided(_)) => true,
         Some(Reading::NotRedis) | None => false,
@@ -111,30 +113,30 @@ fn runs_redis(object: &Value) -> bool {
 }
 
 /// Reads an object's Pod template as if the object were a Deployment; `None` if there is no Pod template.
-fn read_template(object: &Value) -> Option<Reading> {
+fn read_pod_template_as_deployment(object: &Value) -> Option<Reading> {
     let template =
         json::at(object, "/spec/template").filter(|template| json::at(template, "/spec/containers").is_some())?;
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"template": template}});
     Some(Reading::of_object(&deployment, &Snapshot::new()))
 }
 
-impl Unjudged {
+impl UnjudgedObject {
     /// Returns true if the object is not judged at all, as opposed to being judged under another API version.
-    pub(crate) fn is_passed_over(&self) -> bool {
-        !matches!(self.reason, Reason::Former(_))
+    pub(crate) fn is_skipped_entirely(&self) -> bool {
+        !matches!(self.reason, UnjudgedReason::RemovedApiVersion(_))
     }
 
     /// Returns true if the object is skipped and probably runs a Redis server.
-    pub(super) fn is_server(&self) -> bool {
-        self.is_passed_over() && self.reason != Reason::Kustomization
+    pub(super) fn is_skipped_redis_server(&self) -> bool {
+        self.is_skipped_entirely() && self.reason != UnjudgedReason::Kustomization
     }
 }
 
 /// Lists the resources of unsupported operators that own any of a cluster's `objects`. The audit has no RBAC permission
 /// to list those resources directly.
-pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) -> Vec<Unjudged> {
+pub(super) fn find_owners_of_unsupported_operators(objects: impl Iterator<Item = Arc<Value>>) -> Vec<UnjudgedObject> {
     let mut owners = BTreeSet::new();
-    for object in objects.filter(|object| resource_of(object).is_none()) {
+    for object in objects.filter(|object| find_owning_operator_resource(object).is_none()) {
         let namespace = text_at(&object, "/metadata/namespace");
         for owner in array_at(&object, "/metadata/ownerReferences") {
             let name = ObjectRef::new(
@@ -150,13 +152,18 @@ pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) ->
     }
     owners
         .into_iter()
-        .map(|name| Unjudged { file: Arc::clone(&CLUSTER), line: 0, name, reason: Reason::Operator(Ruleset::V0_3) })
+        .map(|name| UnjudgedObject {
+            file: Arc::clone(&CLUSTER_FILE_NAME),
+            line: 0,
+            name,
+            reason: UnjudgedReason::UnsupportedOperator(Ruleset::V0_3),
+        })
         .collect()
 }
 
 /// Returns one message for each kind and reason, located at the first such object.
-pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
-    let mut kinds: BTreeMap<(Reason, &str, &str), Vec<&Unjudged>> = BTreeMap::new();
+pub(crate) fn describe_unjudged_objects(unjudged: &[UnjudgedObject]) -> Vec<Diagnostic> {
+    let mut kinds: BTreeMap<(UnjudgedReason, &str, &str), Vec<&UnjudgedObject>> = BTreeMap::new();
     for object in unjudged {
         kinds.entry((object.reason, &object.name.api_version, &object.name.kind)).or_default().push(object);
     }
@@ -166,21 +173,21 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
         let more = if others.is_empty() { String::new() } else { format!(", and {} more of its kind", others.len()) };
         let (name, version) = (&first.name, &first.name.api_version);
         let message = match first.reason {
-            Reason::UnknownKind => {
+            UnjudgedReason::UnknownKind => {
                 format!("{name}{more}: may run Redis, but a {} of {version} is not judged", name.kind)
             }
-            Reason::Kustomization => {
+            UnjudgedReason::Kustomization => {
                 "a Kustomization is not judged: build it first: `kubectl kustomize … | plimsoll check -`".to_owned()
             }
-            Reason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
-            Reason::Operator(_) => {
+            UnjudgedReason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
+            UnjudgedReason::UnsupportedOperator(_) => {
                 format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
-            Reason::Placeholder => format!(
+            UnjudgedReason::PlaceholderImage => format!(
                 "{name}{more}: may run Redis and is not judged: its image is a placeholder; fill it in, and pipe the result \
                  to `plimsoll check -`"
             ),
-            Reason::Former(current_version) => {
+            UnjudgedReason::RemovedApiVersion(current_version) => {
                 format!("{name}{more}: no API server serves {version} any more; judged as {current_version}")
             }
         };
@@ -189,7 +196,7 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
         diagnostics.push(if first.line == 0 {
             diagnostic
         } else {
-            diagnostic.with_location(&first.file, Span::at(start))
+            diagnostic.with_location(&first.file, Span::empty_at(start))
         });
     }
     diagnostics

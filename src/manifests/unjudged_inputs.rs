@@ -67,7 +67,7 @@ pub(crate) struct UnjudgedInputs {
 
 impl UnjudgedInput {
     /// Returns the record for a likely Redis server in a format that Plimsoll does not read.
-    pub(crate) fn unsupported(diagnostic: Diagnostic, since: Ruleset) -> Self {
+    pub(crate) fn for_unsupported_server(diagnostic: Diagnostic, since: Ruleset) -> Self {
         Self {
             diagnostic,
             evidence: RedisEvidence::Server,
@@ -81,16 +81,16 @@ impl UnjudgedInput {
         }
     }
 
-    pub(crate) fn is_unchanged(&self) -> bool {
+    pub(crate) fn is_unaffected_by_change(&self) -> bool {
         self.level == MessageLevel::Unchanged
     }
 
-    pub(crate) fn is_server(&self) -> bool {
+    pub(crate) fn is_likely_redis_server(&self) -> bool {
         self.evidence == RedisEvidence::Server
     }
 
     /// Returns the first ruleset under which this input, if it is a likely server, fails `check` without `--strict`.
-    pub(crate) fn ruleset_to_fail(&self) -> Ruleset {
+    pub(crate) fn first_ruleset_that_fails_check(&self) -> Ruleset {
         self.since.max(Ruleset::oldest_that_enables(should_fail_on_unjudged_redis))
     }
 }
@@ -104,14 +104,14 @@ impl UnjudgedInputs {
     }
 
     /// Lists the files of the likely Redis servers that no change affects.
-    pub(crate) fn list_unchanged(&self) -> Vec<String> {
-        let inputs = self.all.iter().filter(|input| input.is_unchanged() && input.is_server());
+    pub(crate) fn list_files_of_unaffected_servers(&self) -> Vec<String> {
+        let inputs = self.all.iter().filter(|input| input.is_unaffected_by_change() && input.is_likely_redis_server());
         let files: BTreeSet<&str> = inputs.filter_map(|input| input.diagnostic.file.as_deref()).collect();
         files.into_iter().map(|file| file.trim_start_matches("./").to_owned()).collect()
     }
 
     /// Lists the title and message of each affected release whose chart mentions Redis, but that fails no run.
-    pub(crate) fn list_doubtful_releases(&self) -> Vec<(&str, &Diagnostic)> {
+    pub(crate) fn list_releases_that_only_mention_redis(&self) -> Vec<(&str, &Diagnostic)> {
         let mut releases = Vec::new();
         for input in &self.all {
             if input.has_chart && input.evidence == RedisEvidence::Mention && input.level == MessageLevel::Note {
@@ -122,14 +122,14 @@ impl UnjudgedInputs {
     }
 
     /// Counts the inputs with this title that have any evidence of Redis.
-    pub(crate) fn count_releases(&self, title: &str) -> usize {
+    pub(crate) fn count_redis_inputs_with_title(&self, title: &str) -> usize {
         let is_counted =
             |input: &&UnjudgedInput| input.title.as_deref() == Some(title) && input.evidence > RedisEvidence::Absent;
         self.all.iter().filter(is_counted).count()
     }
 
     /// Excludes the inputs that are only Redis clients from reports and exit codes.
-    pub(super) fn skip_clients(&mut self) {
+    pub(super) fn exclude_clients_from_reports(&mut self) {
         for input in &mut self.all {
             if input.evidence == RedisEvidence::Client {
                 input.is_reported = false;
@@ -137,11 +137,11 @@ impl UnjudgedInputs {
         }
     }
 
-    pub(crate) fn has_level(&self, level: MessageLevel) -> bool {
+    pub(crate) fn has_message_of_level(&self, level: MessageLevel) -> bool {
         self.all.iter().any(|input| input.level == level)
     }
 
-    pub(crate) fn has_reported(&self) -> bool {
+    pub(crate) fn has_input_to_report(&self) -> bool {
         self.all.iter().any(|input| input.is_reported)
     }
 
@@ -149,12 +149,12 @@ impl UnjudgedInputs {
     pub(crate) fn needs_download(&self) -> bool {
         self.all
             .iter()
-            .filter(|input| !input.is_unchanged())
+            .filter(|input| !input.is_unaffected_by_change())
             .any(|input| input.cause == UnjudgedCause::NeedsDownload && input.evidence >= RedisEvidence::Mention)
     }
 
     /// Lists the inputs that a report shows as not judged, sorted by their first ruleset.
-    pub(crate) fn list_passed_over(&self) -> Vec<UnjudgedInput> {
+    pub(crate) fn list_reported_inputs_except_errors(&self) -> Vec<UnjudgedInput> {
         let mut inputs = self.all.clone();
         inputs.retain(|input| input.is_reported && input.level != MessageLevel::Error);
         inputs.sort_by_key(|input| input.since);
@@ -162,12 +162,12 @@ impl UnjudgedInputs {
     }
 
     /// Lists the files of the inputs that appear in reports.
-    pub(super) fn list_named(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn list_reported_files(&self) -> impl Iterator<Item = &str> {
         self.all.iter().filter(|input| input.is_reported).filter_map(|input| input.diagnostic.file.as_deref())
     }
 
-    pub(super) fn names(&self, file: &str) -> bool {
-        self.list_named().any(|named| named == file)
+    pub(super) fn is_file_reported(&self, file: &str) -> bool {
+        self.list_reported_files().any(|named| named == file)
     }
 
     /// Lists the messages with the given levels, in the order of `levels`.
@@ -175,23 +175,32 @@ impl UnjudgedInputs {
         let mut messages = Vec::new();
         for level in levels {
             let mut inputs: Vec<&UnjudgedInput> = self.all.iter().filter(|input| input.level == *level).collect();
-            inputs.sort_by_key(|input| input.ruleset_to_fail());
+            inputs.sort_by_key(|input| input.first_ruleset_that_fails_check());
             messages.extend(inputs.into_iter().map(|input| input.diagnostic.clone()));
         }
         messages
     }
 
     /// Returns the messages of level `Note`. Several inputs that are only Redis clients share one summary message.
-    pub(crate) fn fold_notes(&self) -> Vec<Diagnostic> {
-        self.fold(MessageLevel::Note, RedisEvidence::Client, "seem to be only clients of Redis")
+    pub(crate) fn list_notes_with_clients_summarized(&self) -> Vec<Diagnostic> {
+        self.summarize_messages_by_evidence(
+            MessageLevel::Note,
+            RedisEvidence::Client,
+            "seem to be only clients of Redis",
+        )
     }
 
     /// Returns the messages of level `Skipped`. Several inputs without evidence of Redis share one summary message.
-    pub(crate) fn fold_skipped(&self) -> Vec<Diagnostic> {
-        self.fold(MessageLevel::Skipped, RedisEvidence::Absent, "show no sign of Redis")
+    pub(crate) fn summarize_skipped_inputs(&self) -> Vec<Diagnostic> {
+        self.summarize_messages_by_evidence(MessageLevel::Skipped, RedisEvidence::Absent, "show no sign of Redis")
     }
 
-    fn fold(&self, level: MessageLevel, summarized_evidence: RedisEvidence, summary_text: &str) -> Vec<Diagnostic> {
+    fn summarize_messages_by_evidence(
+        &self,
+        level: MessageLevel,
+        summarized_evidence: RedisEvidence,
+        summary_text: &str,
+    ) -> Vec<Diagnostic> {
         let mut messages = Vec::new();
         let mut count = 0;
         for input in self.all.iter().filter(|input| input.level == level) {

@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::assumption::Assumption;
-use super::document::Document;
-use super::labels::find_missing_labels;
-use super::locate::{locate_places, locate_values};
-use super::nearest::NearestFirst;
+use super::assumption::RenderAssumption;
+use super::document::ManifestDocument;
+use super::labels::report_missing_namespace_labels;
+use super::locate::{locate_places, locate_single_line_values};
+use super::nearest::NearestFileInventory;
 use super::parallel::map_in_parallel;
-use super::purposes::gather_evidence;
-use super::resource::{Part, has_resource, read_parts};
+use super::purposes::gather_purpose_evidence;
+use super::resource::{ComponentContext, is_owning_resource_in_inventory, read_resource_components};
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
@@ -23,7 +23,7 @@ use crate::engine::{
     ResourceComponent, with_operator_settings_unknown,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
-use crate::operators::{Component, Note};
+use crate::operators::{Component, FieldNote};
 use crate::policy::{IgnoredRule, Policies, labels_of};
 use crate::purpose::KnownPurpose;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
@@ -33,49 +33,56 @@ use crate::yaml::{Diagnostic, Location};
 pub(crate) struct ManifestWorkload<'a> {
     /// The model is boxed, because thousands of workloads are moved between lists.
     pub(crate) workload: Box<Workload>,
-    pub(crate) standing: OwnerRelation,
-    document: &'a Document,
-    inventory: NearestFirst<'a>,
+    pub(crate) owner_relation: OwnerRelation,
+    document: &'a ManifestDocument,
+    inventory: NearestFileInventory<'a>,
     /// The component that this workload is; `None` unless the document is an operator's custom resource.
-    part: Option<Box<Part<'a>>>,
+    component_context: Option<Box<ComponentContext<'a>>>,
 }
 
 impl ManifestSet {
     /// Returns the Redis workloads in file order. A child, such as a Pod, is omitted if its owning workload is in the
     /// set too.
-    pub(crate) fn workloads(&self) -> Vec<ManifestWorkload<'_>> {
-        self.workloads_under(None)
+    pub(crate) fn redis_workloads(&self) -> Vec<ManifestWorkload<'_>> {
+        self.redis_workloads_with_image_aliases(None)
     }
 
     /// Returns the Redis workloads in file order, recognising images by the `images` aliases of `policies` too.
-    pub(crate) fn workloads_under(&self, policies: Option<&Policies>) -> Vec<ManifestWorkload<'_>> {
-        self.read_workloads(&self.candidates().collect::<Vec<_>>(), policies)
+    pub(crate) fn redis_workloads_with_image_aliases(&self, policies: Option<&Policies>) -> Vec<ManifestWorkload<'_>> {
+        self.read_workloads(&self.redis_candidate_documents().collect::<Vec<_>>(), policies)
     }
 
     pub(super) fn read_workloads<'a>(
         &'a self,
-        candidates: &[&'a Document],
+        candidates: &[&'a ManifestDocument],
         policies: Option<&Policies>,
     ) -> Vec<ManifestWorkload<'a>> {
-        let read = map_in_parallel(candidates, |document| ManifestWorkload::read(self, document, policies));
+        let read =
+            map_in_parallel(candidates, |document| ManifestWorkload::read_from_document(self, document, policies));
         let mut workloads: Vec<ManifestWorkload> = read.into_iter().flatten().collect();
-        join_sentinels(&mut workloads);
+        link_workloads_to_their_sentinels(&mut workloads);
         workloads
     }
 
     /// Returns the ID of the document that `name` refers to from the point of view of `workload`.
-    pub(crate) fn find_id(&self, workload: &ManifestWorkload, name: &ObjectRef) -> Option<DocumentId> {
-        self.id_of(workload.inventory.find(name)?)
+    pub(crate) fn find_document_id_for_workload(
+        &self,
+        workload: &ManifestWorkload,
+        name: &ObjectRef,
+    ) -> Option<DocumentId> {
+        self.id_of(workload.inventory.find_nearest_document(name)?)
     }
 }
 
 /// Records in each workload how it relates to the Sentinels of other workloads.
-fn join_sentinels(workloads: &mut [ManifestWorkload]) {
+fn link_workloads_to_their_sentinels(workloads: &mut [ManifestWorkload]) {
     let peers: Vec<Peer> = workloads.iter().map(|workload| workload.workload.peer()).collect();
     let ties = find_ties(
         &peers,
-        |server, sentinels, host| is_watched(peers.get(server), workloads.get(server), workloads.get(sentinels), host),
-        |viewer_index, target_index| sees_workload(workloads, viewer_index, target_index),
+        |server, sentinels, host| {
+            is_server_monitored_at_host(peers.get(server), workloads.get(server), workloads.get(sentinels), host)
+        },
+        |viewer_index, target_index| is_workload_visible_from(workloads, viewer_index, target_index),
     );
     for (workload, ties) in workloads.iter_mut().zip(ties) {
         workload.workload.tie(&ties);
@@ -84,24 +91,27 @@ fn join_sentinels(workloads: &mut [ManifestWorkload]) {
 
 /// Returns true if `host`, which `sentinels` monitor, is an address of `server`. Returns false if any argument is
 /// `None`.
-fn is_watched<'a>(
+fn is_server_monitored_at_host<'a>(
     peer: Option<&Peer>,
     server: Option<&ManifestWorkload<'a>>,
     sentinels: Option<&ManifestWorkload<'a>>,
     host: &str,
 ) -> bool {
     let (Some(peer), Some(server), Some(sentinels)) = (peer, server, sentinels) else { return false };
-    server.is_watched_by(peer, sentinels, host)
+    server.is_monitored_by_sentinels_at_host(peer, sentinels, host)
 }
 
 /// Returns true if the workload at `viewer_index` resolves the name of the workload at `target_index` to that workload.
-fn sees_workload(workloads: &[ManifestWorkload], viewer_index: usize, target_index: usize) -> bool {
-    workloads.get(viewer_index).zip(workloads.get(target_index)).is_some_and(|(viewer, target)| viewer.sees(target))
+fn is_workload_visible_from(workloads: &[ManifestWorkload], viewer_index: usize, target_index: usize) -> bool {
+    workloads
+        .get(viewer_index)
+        .zip(workloads.get(target_index))
+        .is_some_and(|(viewer, target)| viewer.resolves_name_to_workload(target))
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
 pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<DetailedFinding>> {
-    let mut judged = map_in_parallel(workloads, |workload| workload.decide(policies));
+    let mut judged = map_in_parallel(workloads, |workload| workload.judge_in_detail(policies));
     let mut start = 0;
     for same_document in workloads.chunk_by(|first, second| std::ptr::eq(first.document, second.document)) {
         let components = same_document
@@ -116,52 +126,58 @@ pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload
 
 impl<'a> ManifestWorkload<'a> {
     /// Reads the workload of a document, or each component if the document is an operator's custom resource.
-    fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Vec<Self> {
-        let (object, inventory) = (document.value(), NearestFirst::new(set, document));
+    fn read_from_document(
+        set: &'a ManifestSet,
+        document: &'a ManifestDocument,
+        policies: Option<&Policies>,
+    ) -> Vec<Self> {
+        let (object, inventory) = (document.load_object(), NearestFileInventory::new(set, document));
         let aliases = policies.and_then(Policies::image_aliases);
         let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_image_aliases(aliases);
         let new = |workload, part| Self {
             workload: Box::new(workload),
-            standing: OwnerRelation::NoOwner,
+            owner_relation: OwnerRelation::NoOwner,
             document,
             inventory,
-            part,
+            component_context: part,
         };
-        if let Some(parts) = read_parts(object, inventory, surroundings) {
+        if let Some(parts) = read_resource_components(object, inventory, surroundings) {
             return parts.into_iter().map(|(workload, part)| new(workload, Some(Box::new(part)))).collect();
         }
-        if has_resource(object, &inventory) {
+        if is_owning_resource_in_inventory(object, &inventory) {
             return Vec::new();
         }
         let Some(workload) = surroundings.read_workload(object) else { return Vec::new() };
         match OwnerRelation::for_workload(&workload, object, &inventory) {
             OwnerRelation::Child => Vec::new(),
-            standing => vec![Self { standing, ..new(Arc::unwrap_or_clone(workload), None) }],
+            owner_relation => vec![Self { owner_relation, ..new(Arc::unwrap_or_clone(workload), None) }],
         }
     }
 
     /// Returns true if `host`, which `sentinels` monitor, is a server of this workload, as resolved from the Sentinels'
     /// manifest.
-    fn is_watched_by(&self, peer: &Peer, sentinels: &Self, host: &str) -> bool {
+    fn is_monitored_by_sentinels_at_host(&self, peer: &Peer, sentinels: &Self, host: &str) -> bool {
         peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
-            && sentinels.sees(self)
+            && sentinels.resolves_name_to_workload(self)
     }
 
     /// Returns true if looking up the name of `other` from this workload finds `other`. The same name in another folder
     /// belongs to another environment.
-    fn sees(&self, other: &Self) -> bool {
-        self.inventory.find(&other.document.name).is_some_and(|nearest| std::ptr::eq(nearest, other.document))
+    fn resolves_name_to_workload(&self, other: &Self) -> bool {
+        self.inventory
+            .find_nearest_document(&other.document.name)
+            .is_some_and(|nearest| std::ptr::eq(nearest, other.document))
     }
 
     /// Returns the object that the model was read from: the written workload, or the workload that an operator would
     /// create.
     pub(crate) fn object(&self) -> &Arc<Value> {
-        self.component().map_or_else(|| self.resource(), |component| &component.object)
+        self.component().map_or_else(|| self.written_object(), |component| &component.object)
     }
 
     /// Returns the object as the user wrote it: the workload, or the operator's custom resource.
-    pub(crate) fn resource(&self) -> &Arc<Value> {
-        self.document.value()
+    pub(crate) fn written_object(&self) -> &Arc<Value> {
+        self.document.load_object()
     }
 
     /// Returns the name of the object that the user wrote: the workload, or the operator's custom resource.
@@ -171,48 +187,48 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Returns the component of an operator's custom resource that this workload is; `None` for a plain workload.
     pub(crate) fn component(&self) -> Option<&Component> {
-        self.part.as_ref().map(|part| &part.component)
+        self.component_context.as_ref().map(|part| &part.component)
     }
 
     /// Returns the name that the operator gives this workload; `None` for a plain workload.
-    pub(crate) fn made_name(&self) -> Option<String> {
-        self.part.as_ref().map(|_| self.workload.object.name.clone())
+    pub(crate) fn operator_generated_name(&self) -> Option<String> {
+        self.component_context.as_ref().map(|_| self.workload.object.name.clone())
     }
 
     /// Returns true for a plain workload, and for the first component of an operator's custom resource.
-    pub(crate) fn is_first(&self) -> bool {
-        self.part.as_ref().is_none_or(|part| part.is_first)
+    pub(crate) fn is_plain_or_first_component(&self) -> bool {
+        self.component_context.as_ref().is_none_or(|part| part.is_first)
     }
 
     /// Returns false if the operator refuses to create this component.
-    pub(crate) fn is_made(&self) -> bool {
-        self.part.as_ref().is_none_or(|part| part.is_served)
+    pub(crate) fn is_accepted_by_operator(&self) -> bool {
+        self.component_context.as_ref().is_none_or(|part| part.is_served)
     }
 
     /// Returns the notes about fields of the custom resource that the operator ignores; empty except for the [first
     /// component](Self::is_plain_or_first_component).
-    pub(crate) fn notes(&self) -> &[Note] {
-        self.part.as_ref().map_or(&[], |part| &part.component.notes)
+    pub(crate) fn notes_on_ignored_resource_fields(&self) -> &[FieldNote] {
+        self.component_context.as_ref().map_or(&[], |part| &part.component.notes)
     }
 
     /// Translates a place in [`Self::object`] to the place in the object that the user wrote.
-    pub(crate) fn written_at(&self, place: Place) -> Place {
-        self.component().map(|component| component.locate(&place)).unwrap_or(place)
+    pub(crate) fn to_place_in_written_object(&self, place: Place) -> Place {
+        self.component().map(|component| component.translate_place_to_resource(&place)).unwrap_or(place)
     }
 
     /// Returns the model for display. A component gets its custom resource's name. For a workload that an operator has
     /// created, the settings that only the custom resource shows are unknown.
-    pub(crate) fn model_to_show(&self) -> Cow<'_, Workload> {
+    pub(crate) fn model_for_display(&self) -> Cow<'_, Workload> {
         let mut workload = with_operator_settings_unknown(&self.workload, self.object());
         if let Some(component) = self.component() {
-            component.present(workload.to_mut());
+            component.attribute_model_to_resource(workload.to_mut());
         }
         workload
     }
 
     /// Like [`Self::model_for_display`], but avoids a copy if the model needs no change.
-    pub(crate) fn into_model_to_show(self) -> Box<Workload> {
-        match self.model_to_show() {
+    pub(crate) fn into_model_for_display(self) -> Box<Workload> {
+        match self.model_for_display() {
             Cow::Owned(workload) => Box::new(workload),
             Cow::Borrowed(_) => self.workload,
         }
@@ -220,15 +236,15 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Returns true if the workload comes from a rendered chart or overlay.
     pub(crate) fn is_rendered(&self) -> bool {
-        self.inventory.set().origin().is_some()
+        self.inventory.manifest_set().origin().is_some()
     }
 
     /// Returns the text of the file that contains `place`; `None` unless the original text is kept in memory.
-    pub(crate) fn held_text(&self, place: &Place) -> Option<&'a str> {
+    pub(crate) fn in_memory_file_text(&self, place: &Place) -> Option<&'a str> {
         if self.is_rendered() {
             return None;
         }
-        self.inventory.find(&place.object)?.source.held_text()
+        self.inventory.find_nearest_document(&place.object)?.source.in_memory_text()
     }
 
     /// Returns the workload's file, or the file of the overlay, chart or release that renders the workload.
@@ -237,16 +253,16 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the documents of the workload, of the objects that it references, and of the Services that select it.
-    pub(super) fn list_documents(&self) -> Vec<&Document> {
+    pub(super) fn list_own_and_related_documents(&self) -> Vec<&ManifestDocument> {
         let mut documents = vec![self.document];
         for reference in &self.workload.references {
             if let Lookup::Object(name) = reference {
-                documents.extend(self.inventory.find(name));
+                documents.extend(self.inventory.find_nearest_document(name));
             }
         }
         let labels = self.workload.template.join("metadata/labels");
-        for service in self.inventory.set().services_in(&self.document.name.namespace) {
-            let selector = service.value().pointer("/spec/selector").and_then(Value::as_object);
+        for service in self.inventory.manifest_set().redis_services_in_namespace(&self.document.name.namespace) {
+            let selector = service.load_object().pointer("/spec/selector").and_then(Value::as_object);
             let mut pairs = selector.into_iter().flatten();
             let selects = pairs.all(|(key, value)| labels.key(key).find(self.object()) == Some(value));
             if selects && selector.is_some() {
@@ -257,17 +273,17 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the files of the workload, of the objects that it references, and of the Services that select it.
-    pub(crate) fn files(&self) -> Vec<&str> {
-        self.list_documents().into_iter().map(|document| &*document.file).collect()
+    pub(crate) fn list_own_and_related_files(&self) -> Vec<&str> {
+        self.list_own_and_related_documents().into_iter().map(|document| &*document.file).collect()
     }
 
-    pub(super) fn find_document(&self, name: &ObjectRef) -> Option<&'a Document> {
-        self.inventory.find(name)
+    pub(super) fn find_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
+        self.inventory.find_nearest_document(name)
     }
 
     /// Finds the manifest that provides the values of the Secret `secret_name`.
     pub(crate) fn find_secret_source(&self, secret_name: &str) -> Option<&'a Value> {
-        Some(self.inventory.find_secret_source(secret_name)?.value())
+        Some(self.inventory.find_secret_or_its_generator(secret_name)?.load_object())
     }
 
     /// Returns the labels of the workload object.
@@ -278,92 +294,101 @@ impl<'a> ManifestWorkload<'a> {
     /// Returns the objects that are visible to this workload: the manifests, plus any objects that its operator would
     /// create.
     pub(crate) fn inventory(&self) -> &dyn Inventory {
-        match &self.part {
+        match &self.component_context {
             Some(part) => &part.inventory,
             None => &self.inventory,
         }
     }
 
     /// Returns the manifests that are visible to this workload, without the objects that an operator would create.
-    pub(crate) fn manifests(&self) -> &dyn Inventory {
+    pub(crate) fn inventory_without_operator_objects(&self) -> &dyn Inventory {
         &self.inventory
     }
 
     /// Returns all findings of the workload. Ignored findings are marked as suppressed.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
-        self.decide(policies).into_iter().map(|decision| decision.judged).collect()
+        self.judge_in_detail(policies).into_iter().map(|decision| decision.judged).collect()
     }
 
-    pub(crate) fn decide(&self, policies: &Policies) -> Vec<DetailedFinding> {
-        self.decide_with(policies, |policies, component| engine::judge_component(policies, component, &self.inventory))
+    pub(crate) fn judge_in_detail(&self, policies: &Policies) -> Vec<DetailedFinding> {
+        self.judge_in_detail_with(policies, |policies, component| {
+            engine::judge_component(policies, component, &self.inventory)
+        })
     }
 
     /// Calls the engine function `judge` with everything that the repository declares about this workload, and marks
     /// ignored findings as suppressed.
-    pub(crate) fn decide_with(
+    pub(crate) fn judge_in_detail_with(
         &self,
         policies: &Policies,
         judge: impl FnOnce(&Policies, ResourceComponent) -> Vec<DetailedFinding>,
     ) -> Vec<DetailedFinding> {
-        let policies = &*self.add_evidence(policies);
-        let ignored = self.list_ignored(policies);
-        let chart = self.find_chart();
-        let rendering = self.inventory.set().describe_rendering(self.document);
+        let policies = &*self.policies_with_purpose_evidence(policies);
+        let ignored = self.list_ignored_rules(policies);
+        let chart = self.find_rendering_chart();
+        let rendering = self.inventory.manifest_set().collect_rendering_facts(self.document);
         let component = ResourceComponent {
-            resource: self.resource(),
+            resource: self.written_object(),
             component: self.component(),
             workload: &self.workload,
-            owner_relation: self.standing,
-            provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
+            owner_relation: self.owner_relation,
+            provenance: Provenance { rendering: Some(&rendering), ..self.build_provenance(&ignored, &chart) },
         };
         let mut decisions = judge(policies, component);
         for DetailedFinding { judged, .. } in &mut decisions {
             if judged.suppressed_by.is_none() {
-                let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
+                let ignored = self.find_ignore_setting_for_place(policies, &judged.finding.rule, &judged.finding.at);
                 judged.suppressed_by = ignored.map(|ignored| ignored.origin_and_reason.clone());
             }
         }
         decisions
     }
 
-    pub(super) fn document(&self) -> &'a Document {
+    pub(super) fn document(&self) -> &'a ManifestDocument {
         self.document
     }
 
-    pub(crate) fn set(&self) -> &'a ManifestSet {
-        self.inventory.set()
+    pub(crate) fn manifest_set(&self) -> &'a ManifestSet {
+        self.inventory.manifest_set()
     }
 
     /// Returns the file of the workload's overlay, release or chart, or else the workload's own file.
-    pub(crate) fn anchor_file(&self) -> &str {
-        self.set().anchor_file().unwrap_or(&self.document.file)
+    pub(crate) fn source_file(&self) -> &str {
+        self.manifest_set().rendering_source_file().unwrap_or(&self.document.file)
     }
 
     /// Returns the `assuming …` clause for findings; `None` unless the rendering may differ from what is deployed.
-    pub(crate) fn assuming(&self) -> Option<String> {
-        Assumption::join(self.set().assumptions.iter().filter(|assumption| assumption.holds_for(self.document)))
+    pub(crate) fn format_rendering_assumptions(&self) -> Option<String> {
+        RenderAssumption::format_assuming_clause(
+            self.manifest_set().assumptions.iter().filter(|assumption| assumption.applies_to(self.document)),
+        )
     }
 
     /// Returns true if the workload was rendered with a substitute for the chart that is really deployed.
-    pub(crate) fn has_stand_in(&self) -> bool {
-        !self.list_stand_ins_in(self.set()).is_empty()
+    pub(crate) fn is_rendered_with_substitute_chart(&self) -> bool {
+        !self.list_substitute_chart_assumptions(self.manifest_set()).is_empty()
     }
 
     /// Lists the assumptions of `set` that say a substitute chart was rendered for this workload. `set` may belong to
     /// another checkout.
-    pub(crate) fn list_stand_ins_in<'s>(&self, set: &'s ManifestSet) -> Vec<&'s str> {
-        let stand_ins =
-            set.assumptions.iter().filter(|assumption| assumption.is_stand_in && assumption.holds_for(self.document));
+    pub(crate) fn list_substitute_chart_assumptions<'s>(&self, set: &'s ManifestSet) -> Vec<&'s str> {
+        let stand_ins = set
+            .assumptions
+            .iter()
+            .filter(|assumption| assumption.is_about_substitute_chart && assumption.applies_to(self.document));
         stand_ins.map(|assumption| assumption.text.as_str()).collect()
     }
 
-    fn find_chart(&self) -> RenderedChart {
-        let Some(origin) = self.set().origin() else { return RenderedChart::default() };
-        let chart = self.document.find_chart(origin.of(self.document).merge_values(), self.set().list_unread_keys());
-        RenderedChart { assuming: self.assuming(), ..chart }
+    fn find_rendering_chart(&self) -> RenderedChart {
+        let Some(origin) = self.manifest_set().origin() else { return RenderedChart::default() };
+        let chart = self.document.find_rendering_chart(
+            origin.origin_for_document(self.document).merge_chart_values(),
+            self.manifest_set().list_values_keys_ignored_by_chart(),
+        );
+        RenderedChart { assuming: self.format_rendering_assumptions(), ..chart }
     }
 
-    fn provenance<'b>(&'b self, ignored: &'b [&'b IgnoredRule], chart: &'b RenderedChart) -> Provenance<'b> {
+    fn build_provenance<'b>(&'b self, ignored: &'b [&'b IgnoredRule], chart: &'b RenderedChart) -> Provenance<'b> {
         Provenance {
             needed_version: if self.document.is_served { None } else { Some(&self.document.name.api_version) },
             assuming: chart.assuming.as_deref(),
@@ -372,13 +397,13 @@ impl<'a> ManifestWorkload<'a> {
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
             rendering: None,
-            minimum_ruleset: self.inventory.set().since,
+            minimum_ruleset: self.inventory.manifest_set().since,
         }
     }
 
-    pub(crate) fn purpose(&self, policies: &Policies) -> Option<KnownPurpose> {
+    pub(crate) fn find_purpose(&self, policies: &Policies) -> Option<KnownPurpose> {
         engine::find_purpose_outside_admission(
-            &self.add_evidence(policies),
+            &self.policies_with_purpose_evidence(policies),
             &self.workload,
             self.object(),
             self.inventory(),
@@ -386,13 +411,13 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Returns the policies with the repository's evidence about this workload's purpose added.
-    fn add_evidence<'p>(&self, policies: &'p Policies) -> Cow<'p, Policies> {
+    fn policies_with_purpose_evidence<'p>(&self, policies: &'p Policies) -> Cow<'p, Policies> {
         let Some(repository) = &policies.repository else { return Cow::Borrowed(policies) };
         let mut services = Vec::new();
         if !repository.clients.is_empty() {
             services = engine::list_all_service_names(&self.workload, self.object(), self.inventory());
         }
-        Cow::Owned(policies.with_purpose_evidence(gather_evidence(
+        Cow::Owned(policies.with_purpose_evidence(gather_purpose_evidence(
             repository,
             &self.inventory,
             self.document,
@@ -401,8 +426,8 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the rules that the workload's release or the repository's settings switch off for this workload.
-    fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b IgnoredRule> {
-        let origin = self.inventory.set().origin();
+    fn list_ignored_rules<'b>(&'b self, policies: &'b Policies) -> Vec<&'b IgnoredRule> {
+        let origin = self.inventory.manifest_set().origin();
         let mut ignored_rules: Vec<&IgnoredRule> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
         let file = origin.map_or(&*self.document.file, |origin| &*origin.anchor().file);
         let has_paths = policies.ignored.iter().any(|ignored| !ignored.paths.is_empty());
@@ -417,18 +442,23 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Finds the setting that switches `rule_id` off for the file in which `place` is written.
-    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule_id: &str, place: &Place) -> Option<&'p IgnoredRule> {
+    fn find_ignore_setting_for_place<'p>(
+        &self,
+        policies: &'p Policies,
+        rule_id: &str,
+        place: &Place,
+    ) -> Option<&'p IgnoredRule> {
         let is_of_rule = |ignored: &&IgnoredRule| {
             ignored.matches_finding_files && engine::ignore_item_matches_rule(&ignored.rule, rule_id)
         };
         let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
         candidates.peek()?;
-        let document = self.inventory.find(&place.object)?;
-        let file = match self.set().origin() {
+        let document = self.inventory.find_nearest_document(&place.object)?;
+        let file = match self.manifest_set().origin() {
             Some(origin) if place.at == Pointer::root() => {
-                origin.trace(document, &Place::new(place.object.clone(), place.at.key("kind"))).file
+                origin.trace_place_to_source(document, &Place::new(place.object.clone(), place.at.key("kind"))).file
             }
-            Some(origin) => origin.trace(document, place).file,
+            Some(origin) => origin.trace_place_to_source(document, place).file,
             None => Arc::clone(&document.file),
         };
         let file = fs::canonicalize(&*file).ok()?;
@@ -437,58 +467,65 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Lists the findings with their fixes and suggestions that have at least `minimum_trust`. The first component of a
     /// custom resource returns the findings of all components.
-    pub(crate) fn find_fixable(&self, policies: &Policies, minimum_trust: FixTrust) -> Vec<FixableFinding> {
-        if !self.is_first() {
+    pub(crate) fn list_fixable_findings(&self, policies: &Policies, minimum_trust: FixTrust) -> Vec<FixableFinding> {
+        if !self.is_plain_or_first_component() {
             return Vec::new();
         }
-        let policies = &*self.add_evidence(policies);
-        let ignored = self.list_ignored(policies);
-        let chart = self.find_chart();
-        let rendering = (minimum_trust > FixTrust::Unsafe).then(|| self.set().describe_rendering(self.document));
-        let provenance = Provenance { rendering: rendering.as_ref(), ..self.provenance(&ignored, &chart) };
+        let policies = &*self.policies_with_purpose_evidence(policies);
+        let ignored = self.list_ignored_rules(policies);
+        let chart = self.find_rendering_chart();
+        let rendering =
+            (minimum_trust > FixTrust::Unsafe).then(|| self.manifest_set().collect_rendering_facts(self.document));
+        let provenance = Provenance { rendering: rendering.as_ref(), ..self.build_provenance(&ignored, &chart) };
         let mut findings = engine::list_fixable_findings(
             policies,
             &self.workload,
-            self.resource(),
+            self.written_object(),
             &self.inventory,
             &provenance,
             minimum_trust,
         );
         findings.retain(|FixableFinding { finding, .. }| {
-            self.find_ignored_at(policies, &finding.rule, &finding.at).is_none()
+            self.find_ignore_setting_for_place(policies, &finding.rule, &finding.at).is_none()
         });
         for fixable in &mut findings {
-            fixable.action.take_if(|_| !self.standing.should_report_rule(&fixable.finding.rule));
+            fixable.action.take_if(|_| !self.owner_relation.should_report_rule(&fixable.finding.rule));
         }
         findings
     }
 
     /// Returns a diagnostic for each word in the ignore annotation that is not a rule ID.
-    pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
-        engine::unknown_words(self.resource()).filter(|_| self.is_first()).map(|word| {
+    pub(crate) fn report_unknown_rules_in_ignore_annotation(&self) -> impl Iterator<Item = Diagnostic> {
+        engine::unknown_words(self.written_object()).filter(|_| self.is_plain_or_first_component()).map(|word| {
             let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.name());
             let help =
                 word.contains(' ').then(|| format!("separate rules by commas; a reason goes into {IGNORE_REASON}"));
-            Diagnostic { help, ..self.document.diagnostic(message) }
+            Diagnostic { help, ..self.document.make_diagnostic_at_start(message) }
         })
     }
 }
 
 /// Returns messages about policies that select by the labels of a Namespace which is not among the manifests. In that
 /// case another policy has judged the workload.
-pub(crate) fn find_labels_to_give(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+pub(crate) fn report_namespace_labels_missing_for_workloads(
+    policies: &Policies,
+    workloads: &[ManifestWorkload],
+) -> Vec<Diagnostic> {
     let read_from =
         workloads.iter().map(|workload| (&workload.document.file, &*workload.workload, &**workload.object()));
-    find_missing_labels(policies, read_from)
+    report_missing_namespace_labels(policies, read_from)
 }
 
 /// Returns the file location of each place; `None` if the place's object is not among the manifests or comes from a
 /// cluster.
-pub(crate) fn locate_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
-    let mut located = locate(places, |known| locate_places(known).into_iter().map(Some).collect());
+pub(crate) fn locate_places_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
+    let mut located = locate_in_plain_files_with(places, |known| locate_places(known).into_iter().map(Some).collect());
     for ((workload, place), location) in places.iter().zip(&mut located) {
-        if let Some(origin) = workload.inventory.set().origin() {
-            *location = workload.inventory.find(&place.object).map(|document| origin.trace(document, place));
+        if let Some(origin) = workload.inventory.manifest_set().origin() {
+            *location = workload
+                .inventory
+                .find_nearest_document(&place.object)
+                .map(|document| origin.trace_place_to_source(document, place));
         }
     }
     located
@@ -497,20 +534,20 @@ pub(crate) fn locate_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec
 /// Returns the exact location of the value at each place, so that the value can be replaced; `None` unless the value is
 /// written on a single line of a file.
 pub(crate) fn locate_values_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
-    locate(places, locate_values)
+    locate_in_plain_files_with(places, locate_single_line_values)
 }
 
 /// A function that finds the file locations of places in documents.
-type Locate = fn(&[(&Document, &Place)]) -> Vec<Option<Location>>;
+type LocatePlacesFn = fn(&[(&ManifestDocument, &Place)]) -> Vec<Option<Location>>;
 
-fn locate(places: &[(&ManifestWorkload, &Place)], locate: Locate) -> Vec<Option<Location>> {
+fn locate_in_plain_files_with(places: &[(&ManifestWorkload, &Place)], locate: LocatePlacesFn) -> Vec<Option<Location>> {
     let mut documents = Vec::with_capacity(places.len());
     for (workload, place) in places {
-        let is_in_file = !workload.inventory.is_of_cluster() && workload.inventory.set().origin().is_none();
-        let document = if is_in_file { workload.inventory.find(&place.object) } else { None };
+        let is_in_file = !workload.inventory.is_from_cluster() && workload.inventory.manifest_set().origin().is_none();
+        let document = if is_in_file { workload.inventory.find_nearest_document(&place.object) } else { None };
         documents.push(document.map(|document| (document, *place)));
     }
-    let known: Vec<(&Document, &Place)> = documents.iter().flatten().copied().collect();
+    let known: Vec<(&ManifestDocument, &Place)> = documents.iter().flatten().copied().collect();
     let mut located = locate(&known).into_iter();
     documents.iter().map(|document| document.as_ref().and_then(|_| located.next().flatten())).collect()
 }

@@ -5,29 +5,31 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
-use super::typos::wrong_type;
-use super::workload::{ManifestWorkload, locate_in_manifests};
+use super::typos::describe_non_string_type;
+use super::workload::{ManifestWorkload, locate_places_in_manifests};
 use crate::kubernetes::{Lookup, Place, Pointer, Seen, array_at, json};
 use crate::yaml::Diagnostic;
 
 /// A field that must be a string but has another type.
-struct WrongType {
+struct NonStringValue {
     at: Pointer,
     /// The actual type in words, such as `a number`.
-    found: &'static str,
+    type_name: &'static str,
 }
 
 /// Reports the non-string values in the commands, arguments and environment variables of containers, and in the
 /// ConfigMaps that the workloads use.
-pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
     let mut config_maps = HashSet::new();
     for workload in workloads {
-        for WrongType { at, type_name } in in_template(workload.object(), &workload.workload.template) {
-            let place = workload.written_at(workload.workload.place(at));
+        for NonStringValue { at, type_name } in
+            find_non_strings_in_pod_template(workload.object(), &workload.workload.template)
+        {
+            let place = workload.to_place_in_written_object(workload.workload.place(at));
             // Several components may share one field of their custom resource, which is reported only once.
-            if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
-                found.push((workload, place, describe(&workload.name().to_string(), type_name)));
+            if workload.is_plain_or_first_component() || found.iter().all(|(_, known, _)| *known != place) {
+                found.push((workload, place, format_non_string_message(&workload.name().to_string(), type_name)));
             }
         }
         for reference in &workload.workload.references {
@@ -36,15 +38,19 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
             if name.kind != "ConfigMap" || !config_maps.insert(std::ptr::from_ref::<Value>(config_map)) {
                 continue;
             }
-            for WrongType { at, type_name } in in_map(config_map) {
-                found.push((workload, Place::new(name.clone(), at), describe(&name.to_string(), type_name)));
+            for NonStringValue { at, type_name } in find_non_strings_in_config_map(config_map) {
+                found.push((
+                    workload,
+                    Place::new(name.clone(), at),
+                    format_non_string_message(&name.to_string(), type_name),
+                ));
             }
         }
     }
     let wanted: Vec<(&ManifestWorkload, &Place)> =
         found.iter().map(|(workload, place, _)| (*workload, place)).collect();
     let mut diagnostics = Vec::with_capacity(found.len());
-    for ((_, place, message), location) in found.iter().zip(locate_in_manifests(&wanted)) {
+    for ((_, place, message), location) in found.iter().zip(locate_places_in_manifests(&wanted)) {
         let diagnostic = Diagnostic { message: format!("{message} ({})", place.at), ..Diagnostic::default() };
         let diagnostic = diagnostic.with_help("write it in quotes");
         diagnostics.push(match location {
@@ -55,11 +61,11 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
     diagnostics
 }
 
-fn describe(object_name: &str, type_name: &str) -> String {
+fn format_non_string_message(object_name: &str, type_name: &str) -> String {
     format!("{object_name}: the API server refuses {type_name} where a string belongs")
 }
 
-fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
+fn find_non_strings_in_pod_template(object: &Value, template: &Pointer) -> Vec<NonStringValue> {
     let mut found = Vec::new();
     for field in ["containers", "initContainers"] {
         let containers = template.join("spec").key(field);
@@ -67,13 +73,18 @@ fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
             let at = containers.key(index);
             for words in ["command", "args"] {
                 for (index, word) in array_at(container, &format!("/{words}")).iter().enumerate() {
-                    found.extend(wrong_type(word).map(|found| WrongType { at: at.key(words).key(index), found }));
+                    found.extend(
+                        describe_non_string_type(word)
+                            .map(|found| NonStringValue { at: at.key(words).key(index), type_name: found }),
+                    );
                 }
             }
             for (index, variable) in array_at(container, "/env").iter().enumerate() {
                 for field in ["name", "value"] {
-                    let wrong = json::at(variable, &format!("/{field}")).and_then(wrong_type);
-                    found.extend(wrong.map(|found| WrongType { at: at.key("env").key(index).key(field), found }));
+                    let wrong = json::at(variable, &format!("/{field}")).and_then(describe_non_string_type);
+                    found.extend(
+                        wrong.map(|found| NonStringValue { at: at.key("env").key(index).key(field), type_name: found }),
+                    );
                 }
             }
         }
@@ -81,11 +92,14 @@ fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
     found
 }
 
-fn in_map(config_map: &Value) -> Vec<WrongType> {
+fn find_non_strings_in_config_map(config_map: &Value) -> Vec<NonStringValue> {
     let data = json::at(config_map, "/data").and_then(Value::as_object);
     let mut found = Vec::new();
     for (key, value) in data.into_iter().flatten() {
-        found.extend(wrong_type(value).map(|found| WrongType { at: Pointer::new("/data").key(key), found }));
+        found.extend(
+            describe_non_string_type(value)
+                .map(|found| NonStringValue { at: Pointer::new("/data").key(key), type_name: found }),
+        );
     }
     found
 }
@@ -101,12 +115,12 @@ mod tests {
         let container = json!({"command": ["redis-server"], "args": ["--port", 6380, "--appendonly", true],
             "env": [{"name": "A", "value": "1"}, {"name": "B", "value": 2}, {"name": false, "value": "3"}]});
         let pod = json!({"spec": {"containers": [container]}});
-        let found = in_template(&pod, &Pointer::root());
+        let found = find_non_strings_in_pod_template(&pod, &Pointer::root());
         let found: Vec<&str> = found.iter().map(|wrong| wrong.at.as_str()).collect();
         assert_eq!(
             found,
             ["args/1", "args/3", "env/1/value", "env/2/name"].map(|at| format!("/spec/containers/0/{at}"))
         );
-        assert_eq!(in_map(&json!({"data": {"A": "512", "B": 512}}))[0].at.as_str(), "/data/B");
+        assert_eq!(find_non_strings_in_config_map(&json!({"data": {"A": "512", "B": 512}}))[0].at.as_str(), "/data/B");
     }
 }

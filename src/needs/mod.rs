@@ -47,7 +47,7 @@ pub enum Words {
 /// A message template with a name for each `{}`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Named {
-    words: &'static str,
+    template: &'static str,
     names: Vec<Name>,
     /// The clause that messages show in place of "depends on" and the template. The clause takes the same names.
     reason: Option<&'static str>,
@@ -116,39 +116,39 @@ impl Needs {
     #[must_use]
     pub fn with(self, placeholder_value: impl Into<Name>) -> Self {
         match self {
-            Self::Thing(words) => Self::Thing(words.with(placeholder_value.into())),
-            Self::Answer(words) => Self::Answer(words.with(placeholder_value.into())),
-            Self::Branch(words) => Self::Branch(words.with(placeholder_value.into())),
+            Self::Thing(words) => Self::Thing(words.append_name(placeholder_value.into())),
+            Self::Answer(words) => Self::Answer(words.append_name(placeholder_value.into())),
+            Self::Branch(words) => Self::Branch(words.append_name(placeholder_value.into())),
             other => other,
         }
     }
 
     /// Fills the next `{}` of the message template with a name that comes from Plimsoll, and so is never redacted.
-    pub(crate) fn with_own(self, name: &dyn fmt::Display) -> Self {
+    pub(crate) fn with_unredacted_name(self, name: &dyn fmt::Display) -> Self {
         self.with(Name::Directive(name.to_string()))
     }
 
     /// Gives a [`Needs::thing`] its own [reason](Needs::format_reason_clause), if its phrase can't follow "depends on".
-    pub(crate) fn because(self, reason: &'static str) -> Self {
+    pub(crate) fn with_reason_clause(self, reason: &'static str) -> Self {
         let Self::Thing(words) = self else { return self };
-        let mut named = words.into_named();
+        let mut named = words.into_template_with_names();
         Arc::make_mut(&mut named).reason = Some(reason);
         Self::Thing(Words::Named(named))
     }
 
     /// Formats the reason why the fact is unknown as a clause, such as `ConfigMap shop/cart was not read`.
-    pub(crate) fn reason(&self) -> String {
-        let phrase = Part(self);
+    pub(crate) fn format_reason_clause(&self) -> String {
+        let phrase = NeedsPhrase(self);
         match self {
             Self::Lookup(lookup) if matches!(**lookup, Lookup::Object(_)) => format!("{phrase} was not read"),
             Self::Lookup(_) => format!("the {phrase} were not read"),
             Self::Absent(name) => format!("{name} does not exist (yet)"),
             Self::Reported(text) => format!("requires {text}"),
             Self::Budget => "the scripts and configuration files are too large to analyse".to_owned(),
-            Self::All(all) => all.iter().map(Self::reason).collect::<Vec<_>>().join("; "),
+            Self::All(all) => all.iter().map(Self::format_reason_clause).collect::<Vec<_>>().join("; "),
             Self::Thing(Words::Named(named)) => match named.reason {
                 Some(reason) => {
-                    Self::Thing(Words::Named(Arc::new(Named { words: reason, ..Named::clone(named) }))).to_string()
+                    Self::Thing(Words::Named(Arc::new(Named { template: reason, ..Named::clone(named) }))).to_string()
                 }
                 None => format!("depends on {phrase}"),
             },
@@ -168,14 +168,14 @@ impl Needs {
             Self::Absent(name) => Self::absent(map_object(name)),
             Self::Variable(name) => Self::variable(&map_name(name)),
             Self::Reported(_) | Self::Budget => self.clone(),
-            Self::Thing(words) => Self::Thing(words.with_names(map_name)),
-            Self::Answer(words) => Self::Answer(words.with_names(map_name)),
-            Self::Branch(words) => Self::Branch(words.with_names(map_name)),
+            Self::Thing(words) => Self::Thing(words.map_names(map_name)),
+            Self::Answer(words) => Self::Answer(words.map_names(map_name)),
+            Self::Branch(words) => Self::Branch(words.map_names(map_name)),
             Self::All(all) => Self::All(all.iter().map(|needs| needs.with_names(map_name)).collect()),
         }
     }
 
-    fn depth(&self) -> usize {
+    fn nesting_depth(&self) -> usize {
         match self {
             Self::Thing(Words::Named(named))
             | Self::Answer(Words::Named(named))
@@ -185,7 +185,7 @@ impl Needs {
     }
 
     /// Writes the missing input as a phrase that fits into a longer message, such as `what sed prints`.
-    fn write_part(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn write_phrase(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lookup(lookup) => match &**lookup {
                 Lookup::Object(name) => write!(formatter, "{name}"),
@@ -196,10 +196,10 @@ impl Needs {
             Self::Reported(text) => formatter.write_str(text),
             Self::Variable(name) => write!(formatter, "the value of {name}"),
             Self::Budget => formatter.write_str(budget::NEEDS),
-            Self::Thing(words) | Self::Answer(words) => words.write(formatter),
+            Self::Thing(words) | Self::Answer(words) => words.write_with_names_filled_in(formatter),
             Self::Branch(words) => {
                 formatter.write_str("which branch of the start script ")?;
-                words.write(formatter)
+                words.write_with_names_filled_in(formatter)
             }
             Self::All(all) => {
                 for (index, needs) in all.iter().enumerate() {
@@ -217,41 +217,41 @@ impl fmt::Display for Needs {
         if matches!(self, Self::Answer(_) | Self::Branch(_)) {
             formatter.write_str("to know ")?;
         }
-        self.write_part(formatter)
+        self.write_phrase(formatter)
     }
 }
 
 /// Displays a `Needs` without the "to know" that precedes a question.
-struct Part<'a>(&'a Needs);
+struct NeedsPhrase<'a>(&'a Needs);
 
-impl fmt::Display for Part<'_> {
+impl fmt::Display for NeedsPhrase<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.write_part(formatter)
+        self.0.write_phrase(formatter)
     }
 }
 
 impl Words {
-    fn into_named(self) -> Arc<Named> {
+    fn into_template_with_names(self) -> Arc<Named> {
         match self {
-            Self::Plain(words) => Arc::new(Named { words, names: Vec::new(), reason: None, depth: 1 }),
+            Self::Plain(words) => Arc::new(Named { template: words, names: Vec::new(), reason: None, depth: 1 }),
             Self::Named(named) => named,
         }
     }
 
-    fn with(self, name: Name) -> Self {
-        let mut named = self.into_named();
+    fn append_name(self, name: Name) -> Self {
+        let mut named = self.into_template_with_names();
         let changed = Arc::make_mut(&mut named);
         match name {
-            Name::Needs(needs) if needs.depth() == MAX_DEPTH => changed.names.push(Name::from("…")),
+            Name::Needs(needs) if needs.nesting_depth() == MAX_DEPTH => changed.names.push(Name::from("…")),
             name => {
-                changed.depth = changed.depth.max(1 + name.depth());
+                changed.depth = changed.depth.max(1 + name.nesting_depth());
                 changed.names.push(name);
             }
         }
         Self::Named(named)
     }
 
-    fn with_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
+    fn map_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
         let Self::Named(named) = self else { return self.clone() };
         let mapped = named.names.iter().map(|name| match name {
             Name::Text(text) => Name::Text(map_name(text)),
@@ -261,17 +261,17 @@ impl Words {
         Self::Named(Arc::new(Named { names: mapped.collect(), ..**named }))
     }
 
-    fn write(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn write_with_names_filled_in(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let named = match self {
             Self::Plain(words) => return formatter.write_str(words),
             Self::Named(named) => named,
         };
         let mut names = named.names.iter();
-        for (index, words) in named.words.split("{}").enumerate() {
+        for (index, words) in named.template.split("{}").enumerate() {
             let name = if index == 0 { None } else { names.next() };
             match name {
                 Some(Name::Text(text) | Name::Directive(text)) => formatter.write_str(text)?,
-                Some(Name::Needs(needs)) => needs.write_part(formatter)?,
+                Some(Name::Needs(needs)) => needs.write_phrase(formatter)?,
                 None => {}
             }
             formatter.write_str(words)?;
@@ -281,8 +281,8 @@ impl Words {
 }
 
 impl Name {
-    fn depth(&self) -> usize {
-        if let Self::Needs(needs) = self { needs.depth() } else { 0 }
+    fn nesting_depth(&self) -> usize {
+        if let Self::Needs(needs) = self { needs.nesting_depth() } else { 0 }
     }
 }
 
@@ -334,12 +334,15 @@ mod tests {
     #[test]
     fn formats_the_reason_as_a_clause() {
         let config_map = ObjectRef::new("v1", "ConfigMap", "shop", "a");
-        assert_eq!(Needs::object(config_map.clone()).reason(), "ConfigMap shop/a was not read");
-        assert_eq!(Needs::absent(config_map).reason(), "ConfigMap shop/a does not exist (yet)");
-        assert_eq!(Needs::answer("what {} prints").with("sed").reason(), "depends on what sed prints");
-        let own = Needs::thing("a valid {}").because("{} is broken").with("start.sh");
-        assert_eq!((own.to_string().as_str(), own.reason().as_str()), ("a valid start.sh", "start.sh is broken"));
-        assert_eq!(own.with_names(&|_| "…".to_owned()).reason(), "… is broken");
+        assert_eq!(Needs::object(config_map.clone()).format_reason_clause(), "ConfigMap shop/a was not read");
+        assert_eq!(Needs::absent(config_map).format_reason_clause(), "ConfigMap shop/a does not exist (yet)");
+        assert_eq!(Needs::answer("what {} prints").with("sed").format_reason_clause(), "depends on what sed prints");
+        let own = Needs::thing("a valid {}").with_reason_clause("{} is broken").with("start.sh");
+        assert_eq!(
+            (own.to_string().as_str(), own.format_reason_clause().as_str()),
+            ("a valid start.sh", "start.sh is broken")
+        );
+        assert_eq!(own.with_names(&|_| "…".to_owned()).format_reason_clause(), "… is broken");
     }
 
     #[test]

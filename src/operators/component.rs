@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::field_map::FieldMap;
-use super::made::{MadeInventory, WithMade};
-use super::note::Note;
-use super::switch::Switch;
+use super::made::{BorrowedComponentInventory, ComponentInventory};
+use super::note::FieldNote;
+use super::switch::FeatureSwitch;
 use crate::kubernetes::{Inventory, Kind, ObjectRef, Place, Pointer, text_at};
 use crate::redis::EMPTY_WORD;
 use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
@@ -34,21 +34,21 @@ pub(crate) struct Component {
     /// The resource's field that accepts redis.conf directives; `None` for Sentinels.
     pub(crate) directives: Option<Pointer>,
     /// The features that the component lacks, each with the resource's field that would enable it.
-    pub(crate) switches: Vec<Switch>,
+    pub(crate) switches: Vec<FeatureSwitch>,
     /// The notes on ignored or refused fields of the resource. Only the first component that was read has them.
-    pub(crate) notes: Vec<Note>,
+    pub(crate) notes: Vec<FieldNote>,
     /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator generates together with the
     /// workload.
-    pub(super) made: Vec<Arc<Value>>,
+    pub(super) generated_objects: Vec<Arc<Value>>,
     pub(super) fields: FieldMap,
     /// The JSON pointer to the block of the resource that configures this component, such as `/spec/redis`.
-    pub(super) home: Pointer,
-    pub(super) facts: Facts,
+    pub(super) source_block: Pointer,
+    pub(super) facts: ComponentFacts,
 }
 
 /// The facts about a component that its StatefulSet or Deployment cannot express.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Facts {
+pub(super) struct ComponentFacts {
     /// True if the operator never creates the StatefulSet's governing Service, and nothing depends on that Service.
     pub(super) lacks_governing_service: bool,
     /// True if the operator makes one Pod the master of the others.
@@ -57,49 +57,52 @@ pub(super) struct Facts {
     pub(super) watched_by: Option<ObjectRef>,
     /// The directives that the operator sets on a server whose command is a script, each as name, value and resource
     /// field.
-    pub(super) set_later: Vec<(String, String, Pointer)>,
+    pub(super) directives_set_at_runtime: Vec<(String, String, Pointer)>,
     /// The missing input that explains why directives in `args` have placeholder values.
-    pub(super) open: Option<Needs>,
+    pub(super) placeholder_needs: Option<Needs>,
     /// The first line of the resource's list of directives that `CONFIG SET` refuses. The operator sends no later line.
     pub(super) refused_line: Option<Pointer>,
     /// The location to advise for a directive with an empty value, if the operator would send the `""` literally to
     /// `CONFIG SET`.
-    pub(super) place_for_empty: Option<&'static str>,
+    pub(super) location_for_empty_value: Option<&'static str>,
 }
 
 impl Component {
     /// Describes where to write a directive that would have no effect at the end of [`Self::directives`]; `None` if
     /// appending the directive there works.
-    pub(crate) fn find_other_place(&self, directive_value: &str) -> Option<String> {
-        match (self.facts.place_for_empty, self.refused_line()) {
+    pub(crate) fn describe_alternative_directive_location(&self, directive_value: &str) -> Option<String> {
+        match (self.facts.location_for_empty_value, self.first_refused_config_line()) {
             (Some(place), _) if directive_value == EMPTY_WORD => Some(format!("in {place}")),
-            (_, Some(line)) => Some(format!("before the refused line {}", super::field_name(line))),
+            (_, Some(line)) => Some(format!("before the refused line {}", super::format_field_path(line))),
             _ => None,
         }
     }
 
     /// Returns `base` with the operator's generated objects added. [`Component::object`] is read and judged with this
     /// inventory.
-    pub(crate) fn inventory<'a>(&self, base: &'a dyn Inventory) -> MadeInventory<'a> {
-        self.lay_over(Surroundings::from(base))
+    pub(crate) fn inventory_with_generated_objects<'a>(
+        &self,
+        base: &'a dyn Inventory,
+    ) -> BorrowedComponentInventory<'a> {
+        self.owned_inventory_with_generated_objects(Surroundings::from(base))
     }
 
     /// Returns an inventory that owns `base` and adds the objects that the operator generates for this component.
-    pub(crate) fn lay_over<B: Inventory>(&self, base: B) -> WithMade<B> {
-        WithMade::new(base, &self.made)
+    pub(crate) fn owned_inventory_with_generated_objects<B: Inventory>(&self, base: B) -> ComponentInventory<B> {
+        ComponentInventory::new(base, &self.generated_objects)
     }
 
     /// Reads the component's model; `None` if the resource's custom command does not start Redis.
-    pub(crate) fn read(&self, surroundings: Surroundings) -> Option<Workload> {
-        let inventory = self.inventory(surroundings.inventory);
+    pub(crate) fn read_workload_model(&self, surroundings: Surroundings) -> Option<Workload> {
+        let inventory = self.inventory_with_generated_objects(surroundings.inventory);
         let mut workload = Arc::unwrap_or_clone(surroundings.with(&inventory).read_workload(&self.object)?);
-        self.refine(&mut workload);
+        self.apply_operator_facts_to_model(&mut workload);
         Some(workload)
     }
 
     /// Adds the facts that [`Component::object`] cannot express to its model, such as the replication that the operator
     /// sets up.
-    pub(crate) fn refine(&self, workload: &mut Workload) {
+    pub(crate) fn apply_operator_facts_to_model(&self, workload: &mut Workload) {
         if self.facts.lacks_governing_service {
             workload.governing = None;
         }
@@ -111,11 +114,11 @@ impl Component {
             workload.topology = Topology::Sentinel;
         }
         let Some(config) = workload.containers.first_mut().and_then(|server| server.config.as_mut()) else { return };
-        for (name, value, field) in &self.facts.set_later {
+        for (name, value, field) in &self.facts.directives_set_at_runtime {
             config.override_directive(name, Some(value), &Place::new(self.resource.clone(), field.clone()));
-            workload.unknown.retain(|unknown| Some(unknown.fact) != fact_of(name));
+            workload.unknown.retain(|unknown| Some(unknown.fact) != fact_name_for_directive(name));
         }
-        let Some(needs) = &self.facts.open else { return };
+        let Some(needs) = &self.facts.placeholder_needs else { return };
         if config.maxmemory.needs() == Some(&Needs::directive("maxmemory")) {
             config.maxmemory = Fact::Unknown(needs.clone());
         }
@@ -123,7 +126,8 @@ impl Component {
             config.maxmemory_policy = Fact::Unknown(needs.clone());
         }
         for name in ["maxmemory", "maxmemory-policy"] {
-            let unknowns = workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_of(name));
+            let unknowns =
+                workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_name_for_directive(name));
             for unknown in unknowns.filter(|unknown| unknown.needs == Needs::directive(name)) {
                 unknown.needs = needs.clone();
             }
@@ -132,36 +136,36 @@ impl Component {
 
     /// Returns the resource field that the operator copies to `workload_pointer` in [`Component::object`], even if the
     /// field is unset; `None` if the operator fixes or derives that value.
-    pub(crate) fn field_of(&self, workload_pointer: &Pointer) -> Option<Pointer> {
-        self.fields.copied_from(workload_pointer)
+    pub(crate) fn find_resource_field_copied_to(&self, workload_pointer: &Pointer) -> Option<Pointer> {
+        self.fields.find_field_copied_to(workload_pointer)
     }
 
     /// Translates a place in the component, or in an object generated with it, to the nearest field of the resource. A
     /// place in one of the user's own objects is returned unchanged.
-    pub(crate) fn locate(&self, place: &Place) -> Place {
+    pub(crate) fn translate_place_to_resource(&self, place: &Place) -> Place {
         let is_own = place.object == ObjectRef::of(&self.object);
-        if !is_own && !self.makes(&place.object) {
+        if !is_own && !self.has_generated_object(&place.object) {
             return place.clone();
         }
-        let field = self.fields.origin((!is_own).then_some(&place.object), place);
+        let field = self.fields.find_source_field((!is_own).then_some(&place.object), place);
         // Line and column stay valid only in a text that was copied whole, such as an inline script.
-        let is_copy = is_own && self.field_of(&place.at).is_some();
+        let is_copy = is_own && self.find_resource_field_copied_to(&place.at).is_some();
         Place {
             object: self.resource.clone(),
-            at: field.unwrap_or_else(|| self.home.clone()),
+            at: field.unwrap_or_else(|| self.source_block.clone()),
             line: place.line.filter(|_| is_copy),
             column: place.column.filter(|_| is_copy),
         }
     }
 
     /// Prefixes a finding's subject with the component's name, so that the findings of two components stay distinct.
-    pub(crate) fn subject(&self, finding_subject: &str) -> String {
+    pub(crate) fn prefix_subject_with_component_name(&self, finding_subject: &str) -> String {
         format!("{}/{finding_subject}", self.name)
     }
 
     /// Returns the first line of `dynamicConfig` or `customConfig` that `CONFIG SET` refuses. The operator sends no
     /// later line.
-    pub(crate) fn refused_line(&self) -> Option<&Pointer> {
+    pub(crate) fn first_refused_config_line(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
     }
 
@@ -172,27 +176,28 @@ impl Component {
 
     /// Returns true if `place` is the whole block of the resource that configures this component.
     /// [`Component::translate_place_to_resource`] falls back to that block if it finds no nearer field.
-    pub(crate) fn is_home(&self, place: &Place) -> bool {
-        place.object == self.resource && place.at == self.home
+    pub(crate) fn is_source_block_in_resource(&self, place: &Place) -> bool {
+        place.object == self.resource && place.at == self.source_block
     }
 
     /// Renames a model after the resource, and translates the origins of the model's values to the resource's fields.
-    pub(crate) fn present(&self, workload: &mut Workload) {
-        workload.attribute_to_operator_resource(self.resource.clone(), &|place| self.locate(place));
+    pub(crate) fn attribute_model_to_resource(&self, workload: &mut Workload) {
+        workload
+            .attribute_to_operator_resource(self.resource.clone(), &|place| self.translate_place_to_resource(place));
     }
 
     /// Lists the objects of `kind` that the operator generates together with the workload.
-    pub(crate) fn made_of(&self, kind: &'static Kind) -> impl Iterator<Item = &Value> {
-        self.made.iter().map(|made| &**made).filter(move |made| text_at(made, "/kind") == kind.name)
+    pub(crate) fn generated_objects_of_kind(&self, kind: &'static Kind) -> impl Iterator<Item = &Value> {
+        self.generated_objects.iter().map(|made| &**made).filter(move |made| text_at(made, "/kind") == kind.name)
     }
 
     /// Returns true if the operator generates `object` together with the workload.
-    pub(crate) fn makes(&self, object: &ObjectRef) -> bool {
-        self.made.iter().any(|made| ObjectRef::of(made) == *object)
+    pub(crate) fn has_generated_object(&self, object: &ObjectRef) -> bool {
+        self.generated_objects.iter().any(|made| ObjectRef::of(made) == *object)
     }
 }
 
-fn fact_of(directive: &str) -> Option<FactName> {
+fn fact_name_for_directive(directive: &str) -> Option<FactName> {
     match directive {
         "maxmemory" => Some(FactName::MaxmemoryBytes),
         "maxmemory-policy" => Some(FactName::MaxmemoryPolicy),

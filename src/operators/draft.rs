@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
-use super::component::{CONTAINER, Component, Facts};
+use super::component::{CONTAINER, Component, ComponentFacts};
 use super::field_map::FieldMap;
-use super::resource::Resource;
-use super::switch::{Feature, Switch};
+use super::resource::OperatorResource;
+use super::switch::{FeatureSwitch, OperatorFeature};
 use crate::kubernetes::{ObjectRef, Pointer, array_at, json};
 
 /// The JSON pointer to the Pod spec in every component.
@@ -18,57 +18,57 @@ pub(super) const POD: &str = "/spec/template/spec";
 const MAX_MAPPED_LINES: u32 = 1024;
 
 /// A component under construction. Its methods take JSON pointers into the workload and into the operator's resource.
-pub(super) struct Draft<'a> {
-    pub(super) resource: &'a Resource<'a>,
-    pub(super) facts: Facts,
+pub(super) struct ComponentDraft<'a> {
+    pub(super) resource: &'a OperatorResource<'a>,
+    pub(super) facts: ComponentFacts,
     /// The JSON pointer to the resource's field that accepts redis.conf directives; `None` for Sentinels.
     pub(super) directives: Option<&'static str>,
-    switches: Vec<Switch>,
+    switches: Vec<FeatureSwitch>,
     name: String,
-    home: Pointer,
+    source_block: Pointer,
     object: Value,
-    made: Vec<Arc<Value>>,
+    generated_objects: Vec<Arc<Value>>,
     fields: FieldMap,
 }
 
 /// One line of a configuration file that the operator generates.
-pub(super) struct Line {
+pub(super) struct ConfigFileLine {
     text: String,
     /// The resource field that determines this line; `None` if the operator hardcodes the line.
     field: Option<String>,
 }
 
-impl Line {
-    pub(super) fn fixed(text: impl Into<String>) -> Self {
+impl ConfigFileLine {
+    pub(super) fn hardcoded(text: impl Into<String>) -> Self {
         Self { text: text.into(), field: None }
     }
 
-    pub(super) fn from_field(text: impl Into<String>, field_pointer: &str) -> Self {
+    pub(super) fn from_resource_field(text: impl Into<String>, field_pointer: &str) -> Self {
         Self { text: text.into(), field: Some(field_pointer.to_owned()) }
     }
 }
 
-impl<'a> Draft<'a> {
+impl<'a> ComponentDraft<'a> {
     /// Starts a workload with this kind and name. `source_block` points to the block of the resource that configures
     /// it.
-    pub(super) fn new(resource: &'a Resource<'a>, (kind, name): (&str, &str), source_block: &str) -> Self {
+    pub(super) fn new(resource: &'a OperatorResource<'a>, (kind, name): (&str, &str), source_block: &str) -> Self {
         let object = json!({
-            "apiVersion": "apps/v1", "kind": kind, "metadata": metadata(resource, name),
+            "apiVersion": "apps/v1", "kind": kind, "metadata": metadata_in_resource_namespace(resource, name),
             "spec": {"template": {"spec": {"containers": [{}]}}},
         });
         let mut draft = Self {
             resource,
-            facts: Facts::default(),
+            facts: ComponentFacts::default(),
             directives: None,
             switches: Vec::new(),
             name: name.to_owned(),
-            home: Pointer::new(source_block),
+            source_block: Pointer::new(source_block),
             object,
-            made: Vec::new(),
+            generated_objects: Vec::new(),
             fields: FieldMap::default(),
         };
         for field in ["/metadata/labels", "/metadata/annotations", "/metadata/uid", "/metadata/creationTimestamp"] {
-            draft.copy(field, field);
+            draft.copy_field_from_resource(field, field);
         }
         draft
     }
@@ -77,21 +77,21 @@ impl<'a> Draft<'a> {
         &self.name
     }
 
-    pub(super) fn get(&self, workload_pointer: &str) -> Option<&Value> {
+    pub(super) fn value_at(&self, workload_pointer: &str) -> Option<&Value> {
         json::at(&self.object, workload_pointer)
     }
 
     /// Sets a value that the operator hardcodes. Missing parent objects are created.
-    pub(super) fn set(&mut self, workload_pointer: &str, value: impl Into<Value>) {
-        if let Some(place) = reach(&mut self.object, workload_pointer) {
+    pub(super) fn set_value_at(&mut self, workload_pointer: &str, value: impl Into<Value>) {
+        if let Some(place) = get_or_create_at_pointer(&mut self.object, workload_pointer) {
             *place = value.into();
         }
     }
 
     /// Appends a hardcoded value to the list at `workload_pointer`, and returns the JSON pointer of the new item.
-    pub(super) fn push(&mut self, workload_pointer: &str, value: impl Into<Value>) -> String {
+    pub(super) fn push_item_and_return_pointer(&mut self, workload_pointer: &str, value: impl Into<Value>) -> String {
         let index = array_at(&self.object, workload_pointer).len();
-        match reach(&mut self.object, workload_pointer) {
+        match get_or_create_at_pointer(&mut self.object, workload_pointer) {
             Some(Value::Array(items)) => items.push(value.into()),
             Some(other) => *other = Value::Array(vec![value.into()]),
             None => {}
@@ -100,61 +100,72 @@ impl<'a> Draft<'a> {
     }
 
     /// Appends a value that the operator derives from a resource field to the list at `workload_pointer`.
-    pub(super) fn push_from(&mut self, workload_pointer: &str, value: impl Into<Value>, field_pointer: &str) {
-        let item = self.push(workload_pointer, value);
-        self.derive(&item, field_pointer);
+    pub(super) fn push_item_derived_from_field(
+        &mut self,
+        workload_pointer: &str,
+        value: impl Into<Value>,
+        field_pointer: &str,
+    ) {
+        let item = self.push_item_and_return_pointer(workload_pointer, value);
+        self.record_derived_from_field(&item, field_pointer);
     }
 
     /// Records that a resource field determines the value at `workload_pointer`, without being copied there.
-    pub(super) fn derive(&mut self, workload_pointer: &str, field_pointer: &str) {
-        self.fields.add_origin(workload_pointer, field_pointer);
+    pub(super) fn record_derived_from_field(&mut self, workload_pointer: &str, field_pointer: &str) {
+        self.fields.record_derived_from_field(workload_pointer, field_pointer);
     }
 
     /// Records that the operator copies a resource field to `workload_pointer` whenever the field is set.
-    pub(super) fn map(&mut self, workload_pointer: &str, field_pointer: &str) {
-        self.fields.add_copy(workload_pointer, field_pointer);
+    pub(super) fn record_copied_from_field(&mut self, workload_pointer: &str, field_pointer: &str) {
+        self.fields.record_copied_from_field(workload_pointer, field_pointer);
     }
 
     /// Removes the recorded source fields of everything below `workload_pointer`, before that value is replaced.
-    pub(super) fn forget(&mut self, workload_pointer: &str) {
-        self.fields.remove_below(&Pointer::new(workload_pointer));
+    pub(super) fn remove_field_mappings_below(&mut self, workload_pointer: &str) {
+        self.fields.remove_mappings_below(&Pointer::new(workload_pointer));
     }
 
     /// Copies a resource field to `workload_pointer` if the field is set, and records the mapping in either case.
-    pub(super) fn copy(&mut self, workload_pointer: &str, field_pointer: &str) {
-        self.map(workload_pointer, field_pointer);
-        if let Some(value) = self.resource.get(field_pointer) {
-            self.set(workload_pointer, value.clone());
+    pub(super) fn copy_field_from_resource(&mut self, workload_pointer: &str, field_pointer: &str) {
+        self.record_copied_from_field(workload_pointer, field_pointer);
+        if let Some(value) = self.resource.non_null_value_at(field_pointer) {
+            self.set_value_at(workload_pointer, value.clone());
         }
     }
 
     /// Copies each of `field_names` from a block of the resource to the object at `workload_pointer`.
-    pub(super) fn copy_each(&mut self, workload_pointer: &str, block_pointer: &str, field_names: &[&str]) {
+    pub(super) fn copy_named_fields_from_block(
+        &mut self,
+        workload_pointer: &str,
+        block_pointer: &str,
+        field_names: &[&str],
+    ) {
         for name in field_names {
-            self.copy(&format!("{workload_pointer}/{name}"), &format!("{block_pointer}/{name}"));
+            self.copy_field_from_resource(&format!("{workload_pointer}/{name}"), &format!("{block_pointer}/{name}"));
         }
     }
 
     /// Appends the items of a list in the resource to the list at `workload_pointer`.
-    pub(super) fn append(&mut self, workload_pointer: &str, field_pointer: &str) {
-        for (index, item) in self.resource.list(field_pointer).iter().enumerate() {
-            let item = self.push(workload_pointer, item.clone());
-            self.map(&item, &format!("{field_pointer}/{index}"));
+    pub(super) fn append_items_from_resource_list(&mut self, workload_pointer: &str, field_pointer: &str) {
+        for (index, item) in self.resource.list_at(field_pointer).iter().enumerate() {
+            let item = self.push_item_and_return_pointer(workload_pointer, item.clone());
+            self.record_copied_from_field(&item, &format!("{field_pointer}/{index}"));
         }
     }
 
     /// Sets `labels` as the workload's selector, and gives the Pods these labels and the resource's labels.
-    pub(super) fn select(&mut self, labels: &Value) {
-        self.set("/spec/selector/matchLabels", labels.clone());
-        let mut all = self.resource.get("/metadata/labels").and_then(Value::as_object).cloned().unwrap_or_default();
+    pub(super) fn set_selector_and_pod_labels(&mut self, labels: &Value) {
+        self.set_value_at("/spec/selector/matchLabels", labels.clone());
+        let mut all =
+            self.resource.non_null_value_at("/metadata/labels").and_then(Value::as_object).cloned().unwrap_or_default();
         all.extend(labels.as_object().cloned().unwrap_or_default());
-        self.set("/spec/template/metadata/labels", all);
+        self.set_value_at("/spec/template/metadata/labels", all);
     }
 
     /// Mounts a Pod volume or a claim template into the server container. `source_field` is the resource field that
     /// causes the mount.
-    pub(super) fn mount(&mut self, volume_name: &str, mount_path: &str, source_field: &str) {
-        self.push_from(
+    pub(super) fn add_server_volume_mount(&mut self, volume_name: &str, mount_path: &str, source_field: &str) {
+        self.push_item_derived_from_field(
             &format!("{CONTAINER}/volumeMounts"),
             json!({"name": volume_name, "mountPath": mount_path}),
             source_field,
@@ -162,7 +173,12 @@ impl<'a> Draft<'a> {
     }
 
     /// Generates a ConfigMap with one file, and mounts it at `folder` in the server container.
-    pub(super) fn mount_file(&mut self, config_map_name: &str, (folder, file): (&str, &str), lines: &[Line]) {
+    pub(super) fn generate_and_mount_config_map(
+        &mut self,
+        config_map_name: &str,
+        (folder, file): (&str, &str),
+        lines: &[ConfigFileLine],
+    ) {
         let name = ObjectRef::new("v1", "ConfigMap", &self.resource.name.namespace, config_map_name);
         let mut text = String::new();
         let mut number = 0;
@@ -174,63 +190,76 @@ impl<'a> Draft<'a> {
             if number <= MAX_MAPPED_LINES
                 && let Some(field) = source_field
             {
-                self.fields.add_made(name.clone(), Some(number), field);
+                self.fields.record_source_of_generated_object(name.clone(), Some(number), field);
             }
         }
-        let metadata = metadata(self.resource, config_map_name);
-        self.made.push(Arc::new(
+        let metadata = metadata_in_resource_namespace(self.resource, config_map_name);
+        self.generated_objects.push(Arc::new(
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {file: text}}),
         ));
-        self.push(
+        self.push_item_and_return_pointer(
             &format!("{POD}/volumes"),
             json!({"name": "operator-config", "configMap": {"name": config_map_name}}),
         );
-        self.push(&format!("{CONTAINER}/volumeMounts"), json!({"name": "operator-config", "mountPath": folder}));
+        self.push_item_and_return_pointer(
+            &format!("{CONTAINER}/volumeMounts"),
+            json!({"name": "operator-config", "mountPath": folder}),
+        );
     }
 
     /// Generates the headless Service that governs a StatefulSet.
-    pub(super) fn govern(&mut self, service_name: &str) {
-        self.set("/spec/serviceName", service_name);
-        let spec = json!({"clusterIP": "None", "selector": self.get("/spec/selector/matchLabels")});
-        let metadata = metadata(self.resource, service_name);
-        self.made.push(Arc::new(json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})));
+    pub(super) fn generate_governing_service(&mut self, service_name: &str) {
+        self.set_value_at("/spec/serviceName", service_name);
+        let spec = json!({"clusterIP": "None", "selector": self.value_at("/spec/selector/matchLabels")});
+        let metadata = metadata_in_resource_namespace(self.resource, service_name);
+        self.generated_objects
+            .push(Arc::new(json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})));
     }
 
     /// Generates a PodDisruptionBudget for the Pods. `budget_spec` contains `minAvailable` or `maxUnavailable`.
-    pub(super) fn protect(&mut self, name: &str, mut budget_spec: Value, source_field: &str) {
+    pub(super) fn generate_pod_disruption_budget(&mut self, name: &str, mut budget_spec: Value, source_field: &str) {
         if let Some(spec) = budget_spec.as_object_mut() {
-            spec.entry("selector").or_insert_with(|| self.get("/spec/selector").cloned().unwrap_or_default());
+            spec.entry("selector").or_insert_with(|| self.value_at("/spec/selector").cloned().unwrap_or_default());
         }
-        let metadata = metadata(self.resource, name);
-        self.make(
+        let metadata = metadata_in_resource_namespace(self.resource, name);
+        self.add_generated_object(
             json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": budget_spec}),
             source_field,
         );
     }
 
     /// Adds an object that the operator generates because of the resource field `source_field`.
-    pub(super) fn make(&mut self, object: Value, source_field: &str) {
-        self.fields.add_made(ObjectRef::of(&object), None, source_field);
-        self.made.push(Arc::new(object));
+    pub(super) fn add_generated_object(&mut self, object: Value, source_field: &str) {
+        self.fields.record_source_of_generated_object(ObjectRef::of(&object), None, source_field);
+        self.generated_objects.push(Arc::new(object));
     }
 
     /// Records that the component lacks `feature` until the resource's `enabling_field` has `enabling_value`.
-    pub(super) fn lacks(&mut self, feature: Feature, enabling_field: &str, enabling_value: &'static str) {
-        self.switches.push(Switch { feature, field: Pointer::new(enabling_field), value: enabling_value });
+    pub(super) fn record_missing_feature(
+        &mut self,
+        feature: OperatorFeature,
+        enabling_field: &str,
+        enabling_value: &'static str,
+    ) {
+        self.switches.push(FeatureSwitch { feature, field: Pointer::new(enabling_field), value: enabling_value });
     }
 
     /// Gives the server a password from a Secret. `source_field` is the resource field that names the Secret.
-    pub(super) fn require_password(&mut self, (secret, key): (&str, &str), source_field: &str) {
+    pub(super) fn add_password_from_secret(&mut self, (secret, key): (&str, &str), source_field: &str) {
         let source = json!({"secretKeyRef": {"name": secret, "key": key}});
         for name in ["REDIS_PASSWORD", "REDISCLI_AUTH"] {
-            self.push_from(&format!("{CONTAINER}/env"), json!({"name": name, "valueFrom": source}), source_field);
+            self.push_item_derived_from_field(
+                &format!("{CONTAINER}/env"),
+                json!({"name": name, "valueFrom": source}),
+                source_field,
+            );
         }
         for argument in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
-            self.push_from(&format!("{CONTAINER}/args"), argument, source_field);
+            self.push_item_derived_from_field(&format!("{CONTAINER}/args"), argument, source_field);
         }
     }
 
-    pub(super) fn finish(self) -> Component {
+    pub(super) fn into_component(self) -> Component {
         Component {
             name: self.name,
             resource: self.resource.name.clone(),
@@ -240,16 +269,16 @@ impl<'a> Draft<'a> {
             directives: self.directives.map(Pointer::new),
             switches: self.switches,
             notes: Vec::new(),
-            made: self.made,
+            generated_objects: self.generated_objects,
             fields: self.fields,
-            home: self.home,
+            source_block: self.source_block,
             facts: self.facts,
         }
     }
 }
 
 /// Builds the metadata of an object in the resource's namespace.
-pub(super) fn metadata(resource: &Resource, name: &str) -> Value {
+pub(super) fn metadata_in_resource_namespace(resource: &OperatorResource, name: &str) -> Value {
     match resource.name.namespace.as_str() {
         "" => json!({"name": name}),
         namespace => json!({"name": name, "namespace": namespace}),
@@ -257,7 +286,7 @@ pub(super) fn metadata(resource: &Resource, name: &str) -> Value {
 }
 
 /// Builds a probe that pings the server, as a stand-in for the operator's own probe script.
-pub(super) fn ping_probe(timings: &[(&str, u64)]) -> Value {
+pub(super) fn build_ping_probe(timings: &[(&str, u64)]) -> Value {
     let mut probe =
         Map::from_iter([("exec".to_owned(), json!({"command": ["sh", "-c", "redis-cli ping | grep PONG"]}))]);
     probe.extend(timings.iter().map(|(name, value)| ((*name).to_owned(), json!(value))));
@@ -266,7 +295,7 @@ pub(super) fn ping_probe(timings: &[(&str, u64)]) -> Value {
 
 /// Returns the value at `json_pointer`, creating missing objects on the path; `None` for a list index that does not
 /// exist.
-fn reach<'v>(tree: &'v mut Value, json_pointer: &str) -> Option<&'v mut Value> {
+fn get_or_create_at_pointer<'v>(tree: &'v mut Value, json_pointer: &str) -> Option<&'v mut Value> {
     let mut current = tree;
     for key in Pointer::new(json_pointer).segments() {
         if current.is_array() {

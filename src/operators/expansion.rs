@@ -1,7 +1,7 @@
 //! The result of expanding an operator's resource into its components.
 
 use super::component::Component;
-use super::note::Note;
+use super::note::FieldNote;
 use crate::kubernetes::Lookup;
 use crate::workload::{Surroundings, Workload};
 
@@ -12,23 +12,23 @@ pub(crate) struct Expansion {
     pub(crate) components: Vec<Component>,
     /// False if the operator refuses the resource. `components` then has the workloads that it would make once the
     /// resource is corrected.
-    pub(crate) is_served: bool,
+    pub(crate) is_accepted_by_operator: bool,
     /// Fields that have no effect, or that make the operator stop.
-    pub(super) notes: Vec<Note>,
+    pub(super) notes: Vec<FieldNote>,
     /// The look-ups that the expansion depends on, not counting the look-ups of each component's model.
     pub(crate) references: Vec<Lookup>,
 }
 
 impl Expansion {
-    pub(super) fn new(components: Vec<Component>, notes: Vec<Note>) -> Self {
-        Self { components, is_served: true, notes, references: Vec::new() }
+    pub(super) fn new(components: Vec<Component>, notes: Vec<FieldNote>) -> Self {
+        Self { components, is_accepted_by_operator: true, notes, references: Vec::new() }
     }
 
     /// Returns the components that run Redis, each with its model. The first component receives the resource's notes.
-    pub(crate) fn read(mut self, surroundings: Surroundings) -> Vec<(Component, Workload)> {
+    pub(crate) fn into_components_with_models(mut self, surroundings: Surroundings) -> Vec<(Component, Workload)> {
         let mut with_models = Vec::new();
         for component in self.components {
-            let Some(model) = component.read(surroundings) else { continue };
+            let Some(model) = component.read_workload_model(surroundings) else { continue };
             with_models.push((Component { notes: std::mem::take(&mut self.notes), ..component }, model));
         }
         with_models

@@ -6,9 +6,9 @@ use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 use crate::redis::{directive_to_arguments, is_buffer_limit_with_client_class, split_directive_name_and_value};
 
 /// The paths of the memory request and the memory limit within a container.
-const AMOUNTS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
+const MEMORY_PATHS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
 /// The keys of a probe's possible handlers.
-pub(super) const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
+pub(super) const PROBE_HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
 /// The probes of a container, each with the name of the matching field in Spotahome's resource.
 pub(super) const PROBES: [(&str, &str); 3] = [
     ("livenessProbe", "customLivenessProbe"),
@@ -18,18 +18,18 @@ pub(super) const PROBES: [(&str, &str); 3] = [
 
 /// A field of an operator's resource that Plimsoll can read and write.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Field {
+pub(crate) struct ResourceField {
     /// The dotted path of the block that contains the field, such as `spec.redis`. An entry of `containers` is
     /// addressed by its name.
-    block: String,
-    form: Form,
+    block_path: String,
+    form: FieldForm,
     /// The dotted path within the block, or the name of a directive.
     name: String,
 }
 
 /// The form in which a value or directive is stored in a block of the resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Form {
+pub(super) enum FieldForm {
     /// An ordinary nested field, such as `resources.limits.memory`.
     Plain,
     /// Command-line options in `command`, such as `--maxmemory`, `768mb`.
@@ -40,11 +40,11 @@ pub(super) enum Form {
     Config,
 }
 
-impl Form {
+impl FieldForm {
     const DIRECTIVES: [Self; 4] =
         [Self::Options, Self::Lines("customConfig"), Self::Lines("dynamicConfig"), Self::Config];
 
-    fn member(self) -> Option<&'static str> {
+    fn key_in_block(self) -> Option<&'static str> {
         match self {
             Self::Plain => None,
             Self::Options => Some("command"),
@@ -55,45 +55,47 @@ impl Form {
 }
 
 /// Returns true if `container_path` is the memory request or the memory limit.
-pub(super) fn is_amount(container_path: &str) -> bool {
-    AMOUNTS.contains(&container_path)
+pub(super) fn is_memory_request_or_limit(container_path: &str) -> bool {
+    MEMORY_PATHS.contains(&container_path)
 }
 
 /// Returns true if `container_path` is a probe's timeout or initial delay. Unlike an argument of the probe's command,
 /// such a value can be added if it is missing.
-pub(super) fn is_timing(container_path: &str) -> bool {
-    split_probe(container_path).is_some_and(|(_, rest)| ["timeoutSeconds", "initialDelaySeconds"].contains(&rest))
+pub(super) fn is_probe_timeout_or_delay(container_path: &str) -> bool {
+    split_probe_name_from_path(container_path)
+        .is_some_and(|(_, rest)| ["timeoutSeconds", "initialDelaySeconds"].contains(&rest))
 }
 
 /// Splits a container path into the name of a probe and the path within it.
-pub(super) fn split_probe(container_path: &str) -> Option<(&str, &str)> {
+pub(super) fn split_probe_name_from_path(container_path: &str) -> Option<(&str, &str)> {
     container_path.split_once('.').filter(|(probe, _)| PROBES.iter().any(|(name, _)| name == probe))
 }
 
-impl Field {
+impl ResourceField {
     /// Returns the field `metadata.annotations` of a resource.
-    pub(crate) fn annotations() -> Self {
-        Self::new("metadata", Form::Plain, "annotations")
+    pub(crate) fn for_metadata_annotations() -> Self {
+        Self::new("metadata", FieldForm::Plain, "annotations")
     }
 
-    pub(super) fn new(block: &str, form: Form, name: &str) -> Self {
-        Self { block: block.to_owned(), form, name: name.to_owned() }
+    pub(super) fn new(block: &str, form: FieldForm, name: &str) -> Self {
+        Self { block_path: block.to_owned(), form, name: name.to_owned() }
     }
 
     /// Reads a field from the parts of an entry in the mark; `None` if Plimsoll never writes such a field.
-    pub(crate) fn parse(block: &str, name: &str, via: Option<&str>) -> Option<Self> {
+    pub(crate) fn from_mark_entry(block: &str, name: &str, via: Option<&str>) -> Option<Self> {
         let form = match via {
-            None => Form::Plain,
-            via => Form::DIRECTIVES.into_iter().find(|form| form.member() == via)?,
+            None => FieldForm::Plain,
+            via => FieldForm::DIRECTIVES.into_iter().find(|form| form.key_in_block() == via)?,
         };
         let field = Self::new(block, form, name);
         let path = field.container_path();
-        let is_written = via.is_some() || is_amount(&path) || split_probe(&path).is_some();
+        let is_written =
+            via.is_some() || is_memory_request_or_limit(&path) || split_probe_name_from_path(&path).is_some();
         (block.split('.').next() == Some("spec") && is_written).then_some(field)
     }
 
-    pub(crate) fn block(&self) -> &str {
-        &self.block
+    pub(crate) fn block_path(&self) -> &str {
+        &self.block_path
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -102,13 +104,13 @@ impl Field {
 
     /// Returns the key of the list or map that contains the directive, such as `customConfig`; `None` if the field is
     /// not a directive.
-    pub(crate) fn via(&self) -> Option<&'static str> {
-        self.form.member()
+    pub(crate) fn directive_collection_key(&self) -> Option<&'static str> {
+        self.form.key_in_block()
     }
 
     /// Returns true if the operator applies a change of this field to running servers, without a rollout.
     pub(crate) fn is_live(&self) -> bool {
-        matches!(self.form, Form::Lines(_) | Form::Config)
+        matches!(self.form, FieldForm::Lines(_) | FieldForm::Config)
     }
 
     /// Returns the path that the field sets in a container, or the name of its directive.
@@ -122,32 +124,34 @@ impl Field {
     }
 
     /// Returns the field with another name in the same block.
-    pub(crate) fn sibling(&self, name: &str) -> Self {
-        Self::new(&self.block, self.form, name)
+    pub(crate) fn with_other_name(&self, name: &str) -> Self {
+        Self::new(&self.block_path, self.form, name)
     }
 
     /// Returns the dotted path that is shown to users, such as `spec.redis.command`.
-    pub(crate) fn path(&self) -> String {
-        let path = format!("{}.{}", self.block, self.via().unwrap_or(&self.name));
+    pub(crate) fn display_path(&self) -> String {
+        let path = format!("{}.{}", self.block_path, self.directive_collection_key().unwrap_or(&self.name));
         path.replace(".containers.server.", ".containers[server].")
     }
 
     /// Returns the JSON pointer of the list that contains the directive; `None` if the field is not stored in a list.
-    pub(crate) fn list(&self) -> Option<Pointer> {
-        let member = self.via().filter(|_| self.form != Form::Config)?;
-        Some(Pointer::new(&format!("/{}/{member}", self.block.replace('.', "/"))))
+    pub(crate) fn directive_list_pointer(&self) -> Option<Pointer> {
+        let member = self.directive_collection_key().filter(|_| self.form != FieldForm::Config)?;
+        Some(Pointer::new(&format!("/{}/{member}", self.block_path.replace('.', "/"))))
     }
 
     /// Returns the field's effective value, which is the last value if a list repeats the directive.
-    pub(crate) fn get(&self, resource: &Value) -> Option<Value> {
-        self.values(resource).pop()
+    pub(crate) fn read_effective_value(&self, resource: &Value) -> Option<Value> {
+        self.read_all_values(resource).pop()
     }
 
     /// Lists all values of the field, since a list may contain a directive more than once.
-    pub(crate) fn values(&self, resource: &Value) -> Vec<Value> {
-        let found = self.steps().into_iter().try_fold(resource, step_into).filter(|value| !value.is_null());
-        match (self.list(), found) {
-            (Some(_), Some(Value::Array(list))) => self.find_all(list).into_iter().map(|(_, value)| value).collect(),
+    pub(crate) fn read_all_values(&self, resource: &Value) -> Vec<Value> {
+        let found = self.path_segments().into_iter().try_fold(resource, get_child).filter(|value| !value.is_null());
+        match (self.directive_list_pointer(), found) {
+            (Some(_), Some(Value::Array(list))) => {
+                self.find_directive_occurrences(list).into_iter().map(|(_, value)| value).collect()
+            }
             (None, Some(value)) => vec![value.clone()],
             _ => Vec::new(),
         }
@@ -155,9 +159,11 @@ impl Field {
 
     /// Replaces the effective value, or adds the value. Returns false, and changes nothing, if the resource has an
     /// unexpected shape.
-    pub(crate) fn set(&self, resource: &mut Value, value: &Value) -> bool {
-        let Some(place) = self.steps().into_iter().try_fold(resource, make_step) else { return false };
-        if self.list().is_none() {
+    pub(crate) fn try_set_value(&self, resource: &mut Value, value: &Value) -> bool {
+        let Some(place) = self.path_segments().into_iter().try_fold(resource, get_or_create_child) else {
+            return false;
+        };
+        if self.directive_list_pointer().is_none() {
             place.clone_from(value);
             return true;
         }
@@ -167,65 +173,72 @@ impl Field {
         let Some(list) = place.as_array_mut() else { return false };
         let (name, value) = (&self.name, scalar_to_string(value));
         let items = match self.form {
-            Form::Options => directive_to_arguments(name, &value).into_iter().map(Value::from).collect(),
+            FieldForm::Options => directive_to_arguments(name, &value).into_iter().map(Value::from).collect(),
             _ => vec![json!(format!("{name} {value}"))],
         };
         let end = list.len();
-        let replaced = self.find_all(list).pop().map_or(end..end, |(index, _)| index..index + self.width());
+        let replaced = self
+            .find_directive_occurrences(list)
+            .pop()
+            .map_or(end..end, |(index, _)| index..index + self.item_count_per_directive());
         list.splice(replaced, items);
         true
     }
 
     /// Removes `value` from the field, and then removes any enclosing blocks that have become empty.
-    pub(crate) fn remove(&self, resource: &mut Value, value: &Value) {
-        let steps = self.steps();
-        let Some(place) = steps.iter().copied().try_fold(&mut *resource, make_step) else { return };
-        match place.as_array_mut().filter(|_| self.list().is_some()) {
+    pub(crate) fn remove_value(&self, resource: &mut Value, value: &Value) {
+        let steps = self.path_segments();
+        let Some(place) = steps.iter().copied().try_fold(&mut *resource, get_or_create_child) else { return };
+        match place.as_array_mut().filter(|_| self.directive_list_pointer().is_some()) {
             Some(list) => {
-                if let Some((index, _)) = self.find_all(list).into_iter().rfind(|(_, found)| found == value) {
-                    list.drain(index..index + self.width());
+                if let Some((index, _)) =
+                    self.find_directive_occurrences(list).into_iter().rfind(|(_, found)| found == value)
+                {
+                    list.drain(index..index + self.item_count_per_directive());
                 }
             }
             None => *place = Value::Null,
         }
         if let (Some(spec), [_, below @ ..]) = (resource.get_mut("spec"), steps.as_slice()) {
-            prune(spec, below);
+            remove_empty_values_along_path(spec, below);
         }
     }
 
     /// Lists the keys from the root of the resource to the value, or to the list that contains the directive.
-    fn steps(&self) -> Vec<&str> {
-        let mut steps: Vec<&str> = self.block.split('.').chain(self.via()).collect();
+    fn path_segments(&self) -> Vec<&str> {
+        let mut steps: Vec<&str> = self.block_path.split('.').chain(self.directive_collection_key()).collect();
         match self.form {
-            Form::Plain => steps.extend(self.name.split('.')),
-            Form::Config => steps.push(&self.name),
-            Form::Options | Form::Lines(_) => {}
+            FieldForm::Plain => steps.extend(self.name.split('.')),
+            FieldForm::Config => steps.push(&self.name),
+            FieldForm::Options | FieldForm::Lines(_) => {}
         }
         steps
     }
 
     /// Returns the number of list items that one occurrence of the directive occupies.
-    fn width(&self) -> usize {
+    fn item_count_per_directive(&self) -> usize {
         match self.form {
             // A buffer limit has five items: the option, the client class, two sizes and the seconds.
-            Form::Options if is_buffer_limit_with_client_class(&self.name) => 5,
-            Form::Options => 2,
+            FieldForm::Options if is_buffer_limit_with_client_class(&self.name) => 5,
+            FieldForm::Options => 2,
             _ => 1,
         }
     }
 
     /// Returns the index and the value of each occurrence of the directive in `list`.
-    fn find_all(&self, list: &[Value]) -> Vec<(usize, Value)> {
+    fn find_directive_occurrences(&self, list: &[Value]) -> Vec<(usize, Value)> {
         let mut occurrences = Vec::new();
-        for (index, items) in list.windows(self.width()).enumerate() {
+        for (index, items) in list.windows(self.item_count_per_directive()).enumerate() {
             let line = items.iter().map(scalar_to_string).collect::<Vec<_>>().join(" ");
             let pair = match self.form {
                 // Plimsoll can't replace an option whose name and value share one list item, so such an option is
                 // skipped.
-                Form::Options if items.first().and_then(Value::as_str).is_none_or(|option| option.contains(' ')) => {
+                FieldForm::Options
+                    if items.first().and_then(Value::as_str).is_none_or(|option| option.contains(' ')) =>
+                {
                     None
                 }
-                Form::Options => line.strip_prefix("--").and_then(split_directive_name_and_value),
+                FieldForm::Options => line.strip_prefix("--").and_then(split_directive_name_and_value),
                 _ => split_directive_name_and_value(&line),
             };
             if let Some((_, value)) = pair.filter(|(name, _)| name.eq_ignore_ascii_case(&self.name)) {
@@ -237,20 +250,20 @@ impl Field {
 }
 
 /// Finds an entry of a list by its index or its name.
-fn position(list: &[Value], segment: &str) -> Option<usize> {
+fn find_item_by_index_or_name(list: &[Value], segment: &str) -> Option<usize> {
     let index = segment.parse().ok().filter(|index| *index < list.len());
     index.or_else(|| list.iter().position(|entry| text_at(entry, "/name") == segment))
 }
 
-fn step_into<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
+fn get_child<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
     match value {
-        Value::Array(list) => list.get(position(list, segment)?),
+        Value::Array(list) => list.get(find_item_by_index_or_name(list, segment)?),
         _ => value.get(segment),
     }
 }
 
 /// Returns the child of an object or list, creating a missing object key or a missing `server` container.
-fn make_step<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
+fn get_or_create_child<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
@@ -263,10 +276,10 @@ fn make_step<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
             Some(member)
         }
         Value::Array(list) => {
-            if segment == "server" && position(list, segment).is_none() {
+            if segment == "server" && find_item_by_index_or_name(list, segment).is_none() {
                 list.push(json!({"name": segment}));
             }
-            let index = position(list, segment)?;
+            let index = find_item_by_index_or_name(list, segment)?;
             list.get_mut(index)
         }
         _ => None,
@@ -274,19 +287,21 @@ fn make_step<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
 }
 
 /// Removes the empty values along the path `segments`, the innermost first.
-fn prune(value: &mut Value, segments: &[&str]) {
+fn remove_empty_values_along_path(value: &mut Value, segments: &[&str]) {
     let [segment, below @ ..] = segments else { return };
     match value {
         Value::Object(map) => {
             let Some(member) = map.get_mut(*segment) else { return };
-            prune(member, below);
+            remove_empty_values_along_path(member, below);
             if member.is_null() || *member == json!({}) || *member == json!([]) {
                 map.shift_remove(*segment);
             }
         }
         Value::Array(list) => {
-            let Some(entry) = position(list, segment).and_then(|index| list.get_mut(index)) else { return };
-            prune(entry, below);
+            let Some(entry) = find_item_by_index_or_name(list, segment).and_then(|index| list.get_mut(index)) else {
+                return;
+            };
+            remove_empty_values_along_path(entry, below);
             list.retain(|entry| *entry != json!({"name": segment}));
         }
         _ => {}
@@ -299,12 +314,15 @@ mod tests {
 
     /// Asserts that setting the field turns `spec` into `wanted`, and that removing the value restores `spec`.
     #[track_caller]
-    fn assert_set_and_remove(field: &Field, spec: &Value, wanted: &Value) {
+    fn assert_set_and_remove(field: &ResourceField, spec: &Value, wanted: &Value) {
         let (mut resource, value) = (json!({"spec": spec}), json!("7"));
-        assert!(field.set(&mut resource, &value));
-        assert_eq!((&resource["spec"], field.get(&resource).as_ref()), (wanted, Some(&value)));
-        assert_eq!(Field::parse(field.block(), field.name(), field.via()).as_ref(), Some(field));
-        field.remove(&mut resource, &value);
+        assert!(field.try_set_value(&mut resource, &value));
+        assert_eq!((&resource["spec"], field.read_effective_value(&resource).as_ref()), (wanted, Some(&value)));
+        assert_eq!(
+            ResourceField::from_mark_entry(field.block_path(), field.name(), field.directive_collection_key()).as_ref(),
+            Some(field)
+        );
+        field.remove_value(&mut resource, &value);
         assert_eq!(resource["spec"], *spec);
     }
 
@@ -313,15 +331,15 @@ mod tests {
         let command = json!({"redis": {"command": ["redis-server", "--maxmemory-policy", "noeviction"]}});
         let longer =
             json!({"redis": {"command": ["redis-server", "--maxmemory-policy", "noeviction", "--maxmemory", "7"]}});
-        assert_set_and_remove(&Field::new("spec.redis", Form::Options, "maxmemory"), &command, &longer);
-        let lines = Field::new("spec.redisConfig", Form::Lines("dynamicConfig"), "maxmemory");
+        assert_set_and_remove(&ResourceField::new("spec.redis", FieldForm::Options, "maxmemory"), &command, &longer);
+        let lines = ResourceField::new("spec.redisConfig", FieldForm::Lines("dynamicConfig"), "maxmemory");
         assert_set_and_remove(&lines, &json!({}), &json!({"redisConfig": {"dynamicConfig": ["maxmemory 7"]}}));
         assert_set_and_remove(
-            &Field::new("spec", Form::Config, "maxmemory"),
+            &ResourceField::new("spec", FieldForm::Config, "maxmemory"),
             &json!({}),
             &json!({"config": {"maxmemory": "7"}}),
         );
-        let timing = Field::new("spec.containers.server", Form::Plain, "readinessProbe.timeoutSeconds");
+        let timing = ResourceField::new("spec.containers.server", FieldForm::Plain, "readinessProbe.timeoutSeconds");
         let server = json!({"name": "server", "readinessProbe": {"timeoutSeconds": "7"}});
         assert_set_and_remove(&timing, &json!({}), &json!({"containers": [server]}));
         assert_set_and_remove(
@@ -334,7 +352,8 @@ mod tests {
     #[test]
     fn the_last_line_of_a_directive_is_replaced_in_place() {
         let mut resource = json!({"spec": {"redis": {"customConfig": ["maxmemory 1", "MaxMemory 2", "hz 5"]}}});
-        Field::new("spec.redis", Form::Lines("customConfig"), "maxmemory").set(&mut resource, &json!("3"));
+        ResourceField::new("spec.redis", FieldForm::Lines("customConfig"), "maxmemory")
+            .try_set_value(&mut resource, &json!("3"));
         assert_eq!(resource["spec"]["redis"]["customConfig"], json!(["maxmemory 1", "maxmemory 3", "hz 5"]));
     }
 
@@ -342,15 +361,18 @@ mod tests {
     fn does_not_change_a_resource_with_an_unexpected_shape() {
         for spec in [json!({"redis": 7}), json!({"redis": []}), json!({"redis": {"command": "redis-server"}})] {
             let mut resource = json!({"spec": spec});
-            assert!(!Field::new("spec.redis", Form::Options, "maxmemory").set(&mut resource, &json!("1")));
+            assert!(
+                !ResourceField::new("spec.redis", FieldForm::Options, "maxmemory")
+                    .try_set_value(&mut resource, &json!("1"))
+            );
             assert_eq!(resource["spec"], spec);
         }
     }
 
     #[test]
     fn rejects_mark_entries_for_fields_that_plimsoll_never_writes() {
-        assert_eq!(Field::parse("metadata", "resources.limits.memory", None), None);
-        assert_eq!(Field::parse("spec.redis", "image", None), None);
-        assert_eq!(Field::parse("spec.redis", "maxmemory", Some("args")), None);
+        assert_eq!(ResourceField::from_mark_entry("metadata", "resources.limits.memory", None), None);
+        assert_eq!(ResourceField::from_mark_entry("spec.redis", "image", None), None);
+        assert_eq!(ResourceField::from_mark_entry("spec.redis", "maxmemory", Some("args")), None);
     }
 }

@@ -4,10 +4,10 @@ use crate::kubernetes::{ObjectRef, Place, Pointer};
 
 /// A map from each part of a component to the resource field that the part comes from.
 #[derive(Debug, Clone, Default)]
-pub(super) struct FieldMap(Vec<Entry>);
+pub(super) struct FieldMap(Vec<FieldMapping>);
 
 #[derive(Debug, Clone)]
-struct Entry {
+struct FieldMapping {
     /// The generated object that the mapping is for; `None` for the workload itself.
     object: Option<ObjectRef>,
     at: Pointer,
@@ -20,8 +20,8 @@ struct Entry {
 
 impl FieldMap {
     /// Records that a value of the workload is a copy of a resource field, whether or not the field is set.
-    pub(super) fn add_copy(&mut self, workload_pointer: &str, field_pointer: &str) {
-        self.0.push(Entry {
+    pub(super) fn record_copied_from_field(&mut self, workload_pointer: &str, field_pointer: &str) {
+        self.0.push(FieldMapping {
             object: None,
             at: Pointer::new(workload_pointer),
             line: None,
@@ -31,36 +31,48 @@ impl FieldMap {
     }
 
     /// Records that a resource field determines a value of the workload, including all nested values.
-    pub(super) fn add_origin(&mut self, workload_pointer: &str, field_pointer: &str) {
+    pub(super) fn record_derived_from_field(&mut self, workload_pointer: &str, field_pointer: &str) {
         let (workload_pointer, field_pointer) = (Pointer::new(workload_pointer), Pointer::new(field_pointer));
-        self.0.push(Entry { object: None, at: workload_pointer, line: None, field: field_pointer, is_copy: false });
+        self.0.push(FieldMapping {
+            object: None,
+            at: workload_pointer,
+            line: None,
+            field: field_pointer,
+            is_copy: false,
+        });
     }
 
     /// Records that a resource field determines a generated object, or one line of that object's file.
-    pub(super) fn add_made(&mut self, object: ObjectRef, line: Option<u32>, field: &str) {
+    pub(super) fn record_source_of_generated_object(&mut self, object: ObjectRef, line: Option<u32>, field: &str) {
         let field = Pointer::new(field);
-        self.0.push(Entry { object: Some(object), at: Pointer::root(), line, field, is_copy: false });
+        self.0.push(FieldMapping { object: Some(object), at: Pointer::root(), line, field, is_copy: false });
     }
 
-    pub(super) fn remove_below(&mut self, workload_pointer: &Pointer) {
+    pub(super) fn remove_mappings_below(&mut self, workload_pointer: &Pointer) {
         self.0.retain(|entry| entry.object.is_some() || !entry.at.is_within(workload_pointer));
     }
 
     /// Returns the resource field that is copied to `workload_pointer`; `None` if the value there is not a copy.
-    pub(super) fn copied_from(&self, workload_pointer: &Pointer) -> Option<Pointer> {
-        self.nearest(None, workload_pointer, None)
+    pub(super) fn find_field_copied_to(&self, workload_pointer: &Pointer) -> Option<Pointer> {
+        self.find_most_specific_mapping(None, workload_pointer, None)
             .filter(|entry| entry.is_copy)
-            .map(|entry| entry.translate(workload_pointer))
+            .map(|entry| entry.translate_to_resource_pointer(workload_pointer))
     }
 
     /// Returns the resource field that determines `place`. `generated_object` is `None` for a place in the workload
     /// itself.
-    pub(super) fn origin(&self, generated_object: Option<&ObjectRef>, place: &Place) -> Option<Pointer> {
-        self.nearest(generated_object, &place.at, place.line).map(|entry| entry.translate(&place.at))
+    pub(super) fn find_source_field(&self, generated_object: Option<&ObjectRef>, place: &Place) -> Option<Pointer> {
+        self.find_most_specific_mapping(generated_object, &place.at, place.line)
+            .map(|entry| entry.translate_to_resource_pointer(&place.at))
     }
 
     /// Returns the most specific mapping that covers `json_pointer`. Of equally specific mappings, the last one wins.
-    fn nearest(&self, object: Option<&ObjectRef>, json_pointer: &Pointer, line: Option<u32>) -> Option<&Entry> {
+    fn find_most_specific_mapping(
+        &self,
+        object: Option<&ObjectRef>,
+        json_pointer: &Pointer,
+        line: Option<u32>,
+    ) -> Option<&FieldMapping> {
         let covering = self.0.iter().filter(|entry| {
             entry.object.as_ref() == object
                 && json_pointer.is_within(&entry.at)
@@ -70,8 +82,8 @@ impl FieldMap {
     }
 }
 
-impl Entry {
-    fn translate(&self, workload_pointer: &Pointer) -> Pointer {
+impl FieldMapping {
+    fn translate_to_resource_pointer(&self, workload_pointer: &Pointer) -> Pointer {
         let below =
             workload_pointer.as_str().strip_prefix(self.at.as_str()).filter(|_| self.is_copy).unwrap_or_default();
         Pointer::new(&[self.field.as_str(), below].concat())
@@ -79,7 +91,7 @@ impl Entry {
 }
 
 /// Formats a JSON pointer as users write a field path, such as `spec.redis.customConfig[1]`.
-pub(crate) fn field_name(pointer: &Pointer) -> String {
+pub(crate) fn format_field_path(pointer: &Pointer) -> String {
     let mut name = String::new();
     for key in pointer.segments() {
         if key.parse::<usize>().is_ok() {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::component::CONTAINER;
-use super::draft::Draft;
+use super::draft::ComponentDraft;
 use crate::kubernetes::{Pointer, scalar_to_string};
 use crate::redis::{
     ConfigSetReply, HIDDEN, Server, directive_name, is_secret_directive, predict_config_set,
@@ -15,7 +15,7 @@ use crate::redis::{
 pub(super) const MAX_LINES: usize = 512;
 
 /// One directive that the operator sends with `CONFIG SET`.
-pub(super) struct LiveLine {
+pub(super) struct ConfigSetLine {
     pub(super) name: String,
     pub(super) value: String,
     /// The JSON pointer to the list item in the resource that contains this directive.
@@ -23,44 +23,48 @@ pub(super) struct LiveLine {
 }
 
 /// The first line that `CONFIG SET` refuses, after which the operator sends no more lines.
-pub(super) struct Refusal {
+pub(super) struct RefusedConfigSet {
     pub(super) field: String,
     pub(super) reason: &'static str,
 }
 
 /// Applies `lines` to the draft's server, and returns the first line that the server refuses. A line is skipped if its
 /// acceptance depends on the server version.
-pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
-    let server = Server::of_image(&draft.get(&format!("{CONTAINER}/image")).map(scalar_to_string).unwrap_or_default());
-    let takes_options = takes_options(draft);
+pub(super) fn apply_config_set_lines_until_refused(
+    draft: &mut ComponentDraft,
+    lines: &[ConfigSetLine],
+) -> Option<RefusedConfigSet> {
+    let server =
+        Server::of_image(&draft.value_at(&format!("{CONTAINER}/image")).map(scalar_to_string).unwrap_or_default());
+    let takes_options = is_command_the_server_binary(draft);
     for line in lines {
         let words = match predict_config_set(&server, &line.name, &line.value) {
             ConfigSetReply::Accepted(words) => words,
             ConfigSetReply::Unsure => continue,
-            ConfigSetReply::Refused(reason) => return Some(Refusal { field: line.field.clone(), reason }),
+            ConfigSetReply::Refused(reason) => return Some(RefusedConfigSet { field: line.field.clone(), reason }),
         };
         let name = line.name.to_ascii_lowercase();
         if !takes_options {
             let name = directive_name(&name).to_owned();
             let value = if is_secret_directive(&name) { HIDDEN.to_owned() } else { words.join(" ") };
             for (name, value) in split_buffer_limits_by_client_class(&name, &words) {
-                draft.facts.set_later.push((name.to_owned(), value, Pointer::new(&line.field)));
+                draft.facts.directives_set_at_runtime.push((name.to_owned(), value, Pointer::new(&line.field)));
             }
-            draft.facts.set_later.push((name, value, Pointer::new(&line.field)));
+            draft.facts.directives_set_at_runtime.push((name, value, Pointer::new(&line.field)));
             continue;
         }
         let args = format!("{CONTAINER}/args");
-        draft.push_from(&args, format!("--{name}"), &line.field);
+        draft.push_item_derived_from_field(&args, format!("--{name}"), &line.field);
         for word in words {
             // Escape `$(`, since the kubelet would expand `$(NAME)` in an argument.
-            draft.push_from(&args, word.replace("$(", "$$("), &line.field);
+            draft.push_item_derived_from_field(&args, word.replace("$(", "$$("), &line.field);
         }
     }
     None
 }
 
 /// Returns true if the container's command is the server binary itself, so that `args` reach the server.
-pub(super) fn takes_options(draft: &Draft) -> bool {
-    let program = draft.get(&format!("{CONTAINER}/command/0")).and_then(Value::as_str);
+pub(super) fn is_command_the_server_binary(draft: &ComponentDraft) -> bool {
+    let program = draft.value_at(&format!("{CONTAINER}/command/0")).and_then(Value::as_str);
     program.is_some_and(|program| program.ends_with("-server"))
 }

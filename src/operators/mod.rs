@@ -27,11 +27,13 @@ mod valkey;
 
 pub(crate) use self::component::{CONTAINER, Component};
 pub(crate) use self::expansion::Expansion;
-pub(crate) use self::field::Field;
-pub(crate) use self::field_map::field_name;
-pub(crate) use self::made::WithMade;
-pub(crate) use self::meaning::same_meaning;
-pub(crate) use self::note::{Note, NoteKind};
-pub(crate) use self::operator::{Operator, choose_field};
-pub(crate) use self::switch::{Feature, Switch};
-pub(crate) use self::table::{expand, expand_with_twins, operator_of, resource_of};
+pub(crate) use self::field::ResourceField;
+pub(crate) use self::field_map::format_field_path;
+pub(crate) use self::made::ComponentInventory;
+pub(crate) use self::meaning::are_semantically_equal;
+pub(crate) use self::note::{FieldNote, NoteKind};
+pub(crate) use self::operator::{ResourceOperator, choose_effective_or_preferred_field};
+pub(crate) use self::switch::{FeatureSwitch, OperatorFeature};
+pub(crate) use self::table::{
+    expand_into_components, expand_with_twins, find_operator_of_resource, find_owning_operator_resource,
+};

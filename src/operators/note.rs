@@ -1,11 +1,11 @@
 //! Fields of a resource that have no effect, or that stop the operator.
 
-use super::field_map::field_name;
+use super::field_map::format_field_path;
 use crate::kubernetes::Pointer;
 
 /// A report on a field of a resource that the operator ignores or refuses.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Note {
+pub(crate) struct FieldNote {
     pub(crate) kind: NoteKind,
     /// The field's name as it appears in a finding's identity. The name never contains a list index or a value.
     pub(crate) subject: String,
@@ -26,21 +26,21 @@ pub(crate) enum NoteKind {
     Refused,
 }
 
-impl Note {
+impl FieldNote {
     /// Creates the note for a field that has no effect. The message is the field's path followed by `explanation`.
-    pub(super) fn ignored(field_pointer: &str, explanation: &str, advice: &str) -> Self {
+    pub(super) fn for_ignored_field(field_pointer: &str, explanation: &str, advice: &str) -> Self {
         Self::new(NoteKind::Ignored, field_pointer, explanation, advice)
     }
 
     /// Creates the note for a field that stops the operator. The message is the field's path followed by `explanation`.
-    pub(super) fn refused(field_pointer: &str, explanation: &str, advice: &str) -> Self {
+    pub(super) fn for_refused_field(field_pointer: &str, explanation: &str, advice: &str) -> Self {
         Self::new(NoteKind::Refused, field_pointer, explanation, advice)
     }
 
     fn new(kind: NoteKind, field_pointer: &str, explanation: &str, advice: &str) -> Self {
         let at = Pointer::new(field_pointer);
         let keys: Vec<String> = at.segments().filter(|key| key.parse::<usize>().is_err()).collect();
-        let message = format!("{} {explanation}", field_name(&at));
+        let message = format!("{} {explanation}", format_field_path(&at));
         Self { kind, subject: keys.join("."), at, message, advice: advice.to_owned() }
     }
 }

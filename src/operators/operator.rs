@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use super::expansion::Expansion;
-use super::field::Field;
-use super::resource::Resource;
+use super::field::ResourceField;
+use super::resource::OperatorResource;
 use crate::kubernetes::{ObjectRef, find_controller_owner};
 
 /// The highest maxmemory that an operator accepts in a field.
-pub(crate) struct Ceiling {
+pub(crate) struct MaxmemoryCeiling {
     pub(crate) bytes: u64,
     /// The text that precedes the amount in a message, such as `Plimsoll writes at most`.
     pub(crate) reason: &'static str,
@@ -17,39 +17,44 @@ pub(crate) struct Ceiling {
 /// The behaviour of the operator of one API group. A `component` parameter is the name of a workload that the operator
 /// makes. In a returned list of fields, the first is the preferred field to write, and a later field overrides an
 /// earlier field.
-pub(crate) trait Operator: Sync {
+pub(crate) trait ResourceOperator: Sync {
     /// Returns the API group of the operator's resources.
-    fn group(&self) -> &'static str;
+    fn api_group(&self) -> &'static str;
 
     /// Returns the workloads that the operator would make from `resource`, with the operator's defaults applied.
-    fn expand(&self, resource: &Resource) -> Expansion;
+    fn expand_into_components(&self, resource: &OperatorResource) -> Expansion;
 
     /// Returns the custom resource that `child` was made from; `None` if this operator did not make `child`.
-    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
-        find_controller_owner(child).filter(|owner| owner.group() == self.group())
+    fn find_owning_resource(&self, child: &Value) -> Option<ObjectRef> {
+        find_controller_owner(child).filter(|owner| owner.group() == self.api_group())
     }
 
     /// Lists the resource fields that set `container_path`, such as `resources.requests.memory`, in a component's Redis
     /// container.
-    fn value_fields(&self, resource: &Value, component: &str, container_path: &str) -> Vec<Field>;
+    fn list_fields_for_container_path(
+        &self,
+        resource: &Value,
+        component: &str,
+        container_path: &str,
+    ) -> Vec<ResourceField>;
 
     /// Lists the resource fields that set `directive` on a component's servers.
-    fn directive_fields(&self, resource: &Value, component: &str, directive: &str) -> Vec<Field>;
+    fn list_fields_for_directive(&self, resource: &Value, component: &str, directive: &str) -> Vec<ResourceField>;
 
     /// Collects the parts of a resource that are certain to go into a component's Pod template, apart from the Redis
     /// container's image, resources and probes. Fields with a default are omitted, since writing out a default restarts
     /// no Pod.
-    fn template_inputs(&self, resource: &Value, component: &str) -> Value;
+    fn collect_pod_template_inputs(&self, resource: &Value, component: &str) -> Value;
 
     /// Lists the keys in a resource's spec below which a change restarts no Pod.
-    fn keys_without_rollout(&self) -> &'static [&'static str];
+    fn spec_keys_that_cause_no_rollout(&self) -> &'static [&'static str];
 
     /// Returns a merge patch that restarts all Pods and has no other effect. `marker_label` is a map with one label.
-    fn restart_patch(&self, resource: &Value, marker_label: &Value) -> Value;
+    fn build_pod_restart_patch(&self, resource: &Value, marker_label: &Value) -> Value;
 
     /// Returns the server command that the operator uses if the resource sets none. Options are appended to that
     /// command.
-    fn default_command(&self, _resource: &Value) -> Option<Value> {
+    fn default_server_command(&self, _resource: &Value) -> Option<Value> {
         None
     }
 
@@ -59,46 +64,50 @@ pub(crate) trait Operator: Sync {
     }
 
     /// Describes the condition under which `field` takes effect, if the resource does not show whether it is met.
-    fn condition(&self, _resource: &Value, _field: &Field) -> Option<&'static str> {
+    fn describe_when_field_takes_effect(&self, _resource: &Value, _field: &ResourceField) -> Option<&'static str> {
         None
     }
 
     /// Explains when a restarted server may run for a long time without the maxmemory of `field`, and how to prevent
     /// that.
-    fn gap_at_start(&self, _resource: &Value, _field: &Field) -> Option<&'static str> {
+    fn explain_missing_maxmemory_after_restart(
+        &self,
+        _resource: &Value,
+        _field: &ResourceField,
+    ) -> Option<&'static str> {
         None
     }
 
     /// Names the location for a directive that should apply to only one component, if several components share the
     /// field that Plimsoll writes.
-    fn unshared_directives(&self) -> Option<&'static str> {
+    fn location_for_per_component_directives(&self) -> Option<&'static str> {
         None
     }
 
     /// Returns the highest maxmemory that may be written to `field`; `None` if there is no limit.
-    fn ceiling(&self, _resource: &Value, _field: &Field) -> Option<Ceiling> {
+    fn maxmemory_ceiling(&self, _resource: &Value, _field: &ResourceField) -> Option<MaxmemoryCeiling> {
         None
     }
 
     /// Returns true if the operator rewrites a new resource in an equivalent form, so that its generation rises without
     /// a real change.
-    fn raises_generation(&self) -> bool {
+    fn raises_generation_of_new_resource(&self) -> bool {
         false
     }
 
     /// Returns the JSON pointer to the list of annotations that the operator does not copy into Pod templates; `None`
     /// if the operator copies no annotations at all.
-    fn ignored_annotations(&self) -> Option<&'static str> {
+    fn pointer_to_ignored_annotations_list(&self) -> Option<&'static str> {
         None
     }
 }
 
-impl dyn Operator {
+impl dyn ResourceOperator {
     /// Returns true if `field` sets a value or a directive of the named component.
-    pub(crate) fn reads(&self, resource: &Value, component: &str, field: &Field) -> bool {
-        let fields = match field.via() {
-            Some(_) => self.directive_fields(resource, component, field.name()),
-            None => self.value_fields(resource, component, &field.container_path()),
+    pub(crate) fn is_field_used_by_component(&self, resource: &Value, component: &str, field: &ResourceField) -> bool {
+        let fields = match field.directive_collection_key() {
+            Some(_) => self.list_fields_for_directive(resource, component, field.name()),
+            None => self.list_fields_for_container_path(resource, component, &field.container_path()),
         };
         fields.contains(field)
     }
@@ -106,12 +115,12 @@ impl dyn Operator {
 
 /// Returns the last of `fields` that is set, since it overrides the others, or else the first, which is the preferred
 /// field.
-pub(crate) fn choose_field(resource: &Value, fields: &[Field]) -> Option<Field> {
-    fields.iter().rfind(|field| field.get(resource).is_some()).or(fields.first()).cloned()
+pub(crate) fn choose_effective_or_preferred_field(resource: &Value, fields: &[ResourceField]) -> Option<ResourceField> {
+    fields.iter().rfind(|field| field.read_effective_value(resource).is_some()).or(fields.first()).cloned()
 }
 
 /// Builds an object from the members of `block` that are listed in `names`. A missing member becomes `null`.
-pub(super) fn pick(block: Option<&Value>, names: &[&str]) -> Value {
+pub(super) fn copy_named_members(block: Option<&Value>, names: &[&str]) -> Value {
     let members =
         names.iter().map(|name| (*name, block.and_then(|block| block.get(name)).cloned().unwrap_or_default()));
     members.collect()

@@ -6,32 +6,32 @@ use serde_json::Value;
 use crate::kubernetes::{Inventory, ObjectRef, array_at, find_controller_owner, json, text_at};
 
 /// An operator's custom resource, with the inventory of the other known objects.
-pub(crate) struct Resource<'a> {
+pub(crate) struct OperatorResource<'a> {
     pub(super) name: ObjectRef,
     pub(super) object: &'a Value,
     pub(super) inventory: &'a dyn Inventory,
-    pub(super) twins: Twins,
+    pub(super) twins: TwinMode,
 }
 
 /// The choice of how to expand twins, which are workloads that differ from each other only in name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Twins {
+pub(super) enum TwinMode {
     /// Only the first workload is built as a component, and it lists the names of the others.
-    Named,
+    NamesOnly,
     /// Every workload is built as a component.
-    Built,
+    FullComponents,
 }
 
-impl<'a> Resource<'a> {
+impl<'a> OperatorResource<'a> {
     /// Returns the value at `json_pointer`; `None` if it is missing or null.
-    pub(super) fn get(&self, json_pointer: &str) -> Option<&'a Value> {
+    pub(super) fn non_null_value_at(&self, json_pointer: &str) -> Option<&'a Value> {
         json::at(self.object, json_pointer).filter(|value| !value.is_null())
     }
 
     /// Returns true if the value at `json_pointer` is set and not empty. Empty blocks don't count, since operators
     /// write them back.
-    pub(super) fn has(&self, json_pointer: &str) -> bool {
-        self.get(json_pointer).is_some_and(has_content)
+    pub(super) fn has_content_at(&self, json_pointer: &str) -> bool {
+        self.non_null_value_at(json_pointer).is_some_and(has_nonempty_content)
     }
 
     pub(super) fn text_at(&self, json_pointer: &str) -> &'a str {
@@ -39,27 +39,27 @@ impl<'a> Resource<'a> {
     }
 
     /// Returns the string at `json_pointer`, or `default` if that string is missing or empty.
-    pub(super) fn text_or<'d>(&self, json_pointer: &str, default: &'d str) -> &'d str
+    pub(super) fn text_at_or_default<'d>(&self, json_pointer: &str, default: &'d str) -> &'d str
     where
         'a: 'd,
     {
         Some(self.text_at(json_pointer)).filter(|text| !text.is_empty()).unwrap_or(default)
     }
 
-    pub(super) fn list(&self, json_pointer: &str) -> &'a [Value] {
+    pub(super) fn list_at(&self, json_pointer: &str) -> &'a [Value] {
         array_at(self.object, json_pointer)
     }
 
-    pub(super) fn is_true(&self, json_pointer: &str) -> bool {
-        self.get(json_pointer) == Some(&Value::Bool(true))
+    pub(super) fn is_true_at(&self, json_pointer: &str) -> bool {
+        self.non_null_value_at(json_pointer) == Some(&Value::Bool(true))
     }
 
-    pub(super) fn number(&self, json_pointer: &str) -> Option<u64> {
-        self.get(json_pointer)?.as_u64()
+    pub(super) fn number_at(&self, json_pointer: &str) -> Option<u64> {
+        self.non_null_value_at(json_pointer)?.as_u64()
     }
 
     /// Returns the StatefulSet with this name if it is in the inventory and this resource is its controller.
-    pub(super) fn child(&self, name: &str) -> Option<&'a Value> {
+    pub(super) fn find_child_statefulset(&self, name: &str) -> Option<&'a Value> {
         let name = ObjectRef::new("apps/v1", "StatefulSet", &self.name.namespace, name);
         let child = self.inventory.object(&name).found()?;
         let owner = find_controller_owner(child)?;
@@ -67,10 +67,10 @@ impl<'a> Resource<'a> {
     }
 }
 
-pub(super) fn has_content(value: &Value) -> bool {
+pub(super) fn has_nonempty_content(value: &Value) -> bool {
     match value {
         Value::Null => false,
-        Value::Object(map) => map.values().any(has_content),
+        Value::Object(map) => map.values().any(has_nonempty_content),
         Value::Array(list) => !list.is_empty(),
         Value::String(text) => !text.is_empty(),
         Value::Bool(_) | Value::Number(_) => true,

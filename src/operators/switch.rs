@@ -4,7 +4,7 @@ use crate::kubernetes::Pointer;
 
 /// An optional feature that an operator provides if a field of the resource enables it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Feature {
+pub(crate) enum OperatorFeature {
     DisruptionBudget,
     Claim,
     Exporter,
@@ -16,8 +16,8 @@ pub(crate) enum Feature {
 
 /// The resource field that enables a feature which a component lacks.
 #[derive(Debug, Clone)]
-pub(crate) struct Switch {
-    pub(crate) feature: Feature,
+pub(crate) struct FeatureSwitch {
+    pub(crate) feature: OperatorFeature,
     pub(crate) field: Pointer,
     /// A description of the value to set, such as `true` or `a claim template`.
     pub(crate) value: &'static str,

@@ -2,41 +2,42 @@
 
 use serde_json::Value;
 
-use super::dragonfly::Dragonfly;
+use super::dragonfly::DragonflyOperator;
 use super::expansion::Expansion;
-use super::operator::Operator;
+use super::operator::ResourceOperator;
 use super::opstree::OpsTree;
-use super::resource::{Resource, Twins};
+use super::resource::{OperatorResource, TwinMode};
 use super::spotahome::Spotahome;
 use super::valkey::Valkey;
 use crate::kubernetes::{Inventory, Kind, LookupRecorder, ObjectRef};
 
-const OPERATORS: [&dyn Operator; 4] = [&OpsTree, &Spotahome, &Valkey, &Dragonfly];
+const OPERATORS: [&dyn ResourceOperator; 4] = [&OpsTree, &Spotahome, &Valkey, &DragonflyOperator];
 
 /// Returns the operator of a resource; `None` for any other object.
-pub(crate) fn operator_of(name: &ObjectRef) -> Option<&'static dyn Operator> {
+pub(crate) fn find_operator_of_resource(name: &ObjectRef) -> Option<&'static dyn ResourceOperator> {
     Kind::of(name).filter(|kind| kind.is_operator_resource())?;
-    OPERATORS.into_iter().find(|operator| operator.group() == name.group())
+    OPERATORS.into_iter().find(|operator| operator.api_group() == name.group())
 }
 
 /// Expands an operator's resource into its components; `None` for any other object.
 ///
 /// An object that is not in `inventory` counts as unknown. [`Expansion::references`] lists the look-ups that were made.
-pub(crate) fn expand(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
-    expand_for(object, inventory, Twins::Named)
+pub(crate) fn expand_into_components(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
+    expand_with_twin_mode(object, inventory, TwinMode::NamesOnly)
 }
 
 /// Expands a resource like [`expand_into_components`], but also builds a component for each workload that differs from
 /// the first only in name.
 pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
-    expand_for(object, inventory, Twins::Built)
+    expand_with_twin_mode(object, inventory, TwinMode::FullComponents)
 }
 
-fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option<Expansion> {
+fn expand_with_twin_mode(object: &Value, inventory: &dyn Inventory, twins: TwinMode) -> Option<Expansion> {
     let name = ObjectRef::of(object);
-    let operator = operator_of(&name)?;
+    let operator = find_operator_of_resource(&name)?;
     let recorder = LookupRecorder::new(inventory);
-    let mut expansion = operator.expand(&Resource { name, object, inventory: &recorder, twins });
+    let mut expansion =
+        operator.expand_into_components(&OperatorResource { name, object, inventory: &recorder, twins });
     expansion.references = recorder.list_needed_lookups();
     Some(expansion)
 }
@@ -44,8 +45,8 @@ fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option
 /// Returns the resource that `child` was made from, with the API version from the table of kinds; `None` if no
 /// supported operator made it. Any client can write an owner reference, so admission must not exempt an object because
 /// of this result.
-pub(crate) fn resource_of(child: &Value) -> Option<ObjectRef> {
-    let owner = OPERATORS.iter().find_map(|operator| operator.resource_of(child))?;
+pub(crate) fn find_owning_operator_resource(child: &Value) -> Option<ObjectRef> {
+    let owner = OPERATORS.iter().find_map(|operator| operator.find_owning_resource(child))?;
     let kind = Kind::of(&owner).filter(|kind| kind.is_operator_resource())?;
     Some(ObjectRef { api_version: kind.api_version.to_owned(), ..owner })
 }
@@ -57,7 +58,11 @@ mod tests {
     #[test]
     fn each_kind_of_resource_has_its_operator() {
         for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
-            assert!(operator_of(&ObjectRef::new(kind.api_version, kind.name, "shop", "a")).is_some(), "{}", kind.name);
+            assert!(
+                find_operator_of_resource(&ObjectRef::new(kind.api_version, kind.name, "shop", "a")).is_some(),
+                "{}",
+                kind.name
+            );
         }
     }
 }

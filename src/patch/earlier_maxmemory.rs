@@ -9,12 +9,12 @@ use serde_json::{Map, Value};
 use super::ownership::MarkedObject;
 use super::ownership::mark::Entry;
 use super::resource::FieldMark;
-use crate::operators::Field;
+use crate::operators::ResourceField;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// Returns the highest earlier maxmemory that is recorded for `field`, in bytes.
-pub(crate) fn read_highest_earlier_maxmemory(stored: MarkedObject, field: &Field) -> Option<u64> {
-    size::parse_redis_size(stored.mark.content.record.as_ref()?.get(field.path())?.as_str()?)
+pub(crate) fn read_highest_earlier_maxmemory(stored: MarkedObject, field: &ResourceField) -> Option<u64> {
+    size::parse_redis_size(stored.mark.content.record.as_ref()?.get(field.display_path())?.as_str()?)
 }
 
 /// Builds the record to store after an update whose result has the mark `new_mark`. A record in the received object is
@@ -32,7 +32,7 @@ pub(crate) fn build_record_after_update(stored: MarkedObject, new_mark: &FieldMa
         if let Some(bytes) = highest
             && highest > owned.get(field).and_then(Entry::maxmemory_bytes)
         {
-            record.insert(field.path(), size::format_redis_size(bytes).into());
+            record.insert(field.display_path(), size::format_redis_size(bytes).into());
         }
     }
     if record.is_empty() { None } else { Some(Value::Object(record)) }

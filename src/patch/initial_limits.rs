@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::ownership::MarkContent;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Snapshot, json};
-use crate::operators::{CONTAINER, expand};
+use crate::operators::{CONTAINER, expand_into_components};
 
 const RECORD_KEY: &str = "limits";
 
@@ -59,7 +59,8 @@ fn read_generation(resource: &Value) -> u64 {
 }
 
 fn list_component_memory_limits(resource: &Value) -> Vec<Option<u64>> {
-    let components = expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components);
+    let components =
+        expand_into_components(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components);
     let at = format!("{CONTAINER}/resources/limits/memory");
     components.iter().map(|component| json::at(&component.object, &at).and_then(parse_quantity_as_bytes)).collect()
 }

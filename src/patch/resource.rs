@@ -13,11 +13,11 @@ use super::edit;
 use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, are_equal_values_or_quantities};
 use super::ownership::{MEMORY_REQUEST_PATH, MarkedObject, OverwrittenRequest, WithoutResubmitted};
 use crate::kubernetes::{ObjectRef, Pointer, array_at, scalar_to_string, string_in_map as annotation};
-use crate::operators::{Field, Operator, operator_of};
+use crate::operators::{ResourceField, ResourceOperator, find_operator_of_resource};
 use crate::rules::Derived;
 
 /// The entries of the mark of an operator's resource, by field.
-pub(crate) type FieldEntries = BTreeMap<Field, Entry>;
+pub(crate) type FieldEntries = BTreeMap<ResourceField, Entry>;
 
 /// The mark of an operator's resource, with the entries sorted into owned and waiting.
 #[derive(Debug, Clone, Default)]
@@ -42,7 +42,9 @@ impl FieldMark {
     pub(crate) fn from_listed_entries(resource: &Value, all_mark_entries: &Mark) -> Self {
         let mut field_mark = Self::default();
         for (key, entry) in &all_mark_entries.entries {
-            let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
+            let Some(field) = ResourceField::from_mark_entry(&key.container, &key.path, entry.via.as_deref()) else {
+                continue;
+            };
             if has_marked_value(resource, &field, entry) {
                 field_mark.owned.insert(field, entry.clone());
             } else if entry.is_directive() {
@@ -60,13 +62,13 @@ impl FieldMark {
 }
 
 /// Returns true if `field` of `resource` still has the value that `entry` records.
-pub(crate) fn has_marked_value(resource: &Value, field: &Field, entry: &Entry) -> bool {
-    field.values(resource).iter().any(|value| are_equal_values_or_quantities(value, &entry.set))
+pub(crate) fn has_marked_value(resource: &Value, field: &ResourceField, entry: &Entry) -> bool {
+    field.read_all_values(resource).iter().any(|value| are_equal_values_or_quantities(value, &entry.set))
 }
 
 /// Returns true if `field` is as the user wrote it before Plimsoll changed it.
-pub(crate) fn has_users_original_value(resource: &Value, field: &Field, entry: &Entry) -> bool {
-    match (field.get(resource), users_original_value(entry)) {
+pub(crate) fn has_users_original_value(resource: &Value, field: &ResourceField, entry: &Entry) -> bool {
+    match (field.read_effective_value(resource), users_original_value(entry)) {
         (Some(value), Some(was)) => are_equal_values_or_quantities(&value, was),
         (value, was) => value.is_none() && was.is_none(),
     }
@@ -76,8 +78,8 @@ fn users_original_value(entry: &Entry) -> Option<&Value> {
     entry.was.as_ref().filter(|was| !was.is_array())
 }
 
-pub(crate) fn mark_key_for_field(field: &Field) -> Key {
-    Key { container: field.block().to_owned(), path: field.name().to_owned() }
+pub(crate) fn mark_key_for_field(field: &ResourceField) -> Key {
+    Key { container: field.block_path().to_owned(), path: field.name().to_owned() }
 }
 
 /// Returns the entries whose values a plain workload or an operator's resource still has.
@@ -90,7 +92,7 @@ pub(crate) fn read_owned_entries(marked: MarkedObject, is_custom_resource: bool)
 
 /// Removes the values that are owned in `received` but not in `stored`; `None` if there are none.
 pub(crate) fn remove_values_not_owned_in_stored(
-    operator: &'static dyn Operator,
+    operator: &'static dyn ResourceOperator,
     received: MarkedObject,
     stored: MarkedObject,
 ) -> Option<WithoutResubmitted> {
@@ -125,7 +127,7 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
             && has_marked_value(patched, field, entry)
         {
             overwritten.push(OverwrittenRequest {
-                place: field.path(),
+                place: field.display_path(),
                 requested: scalar_to_string(was),
                 owned: scalar_to_string(&entry.set),
             });
@@ -135,52 +137,58 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
 }
 
 /// Returns true if the operator copies the mark of this resource into Pod templates.
-pub(crate) fn copies_mark_to_pod_templates(operator: &dyn Operator, resource: &Value) -> bool {
+pub(crate) fn copies_mark_to_pod_templates(operator: &dyn ResourceOperator, resource: &Value) -> bool {
     read_annotation_if_copied_to_pods(operator, resource, ANNOTATION).is_some()
 }
 
 /// Returns the value of a resource's annotation, if the operator copies it into Pod templates.
 pub(crate) fn read_annotation_if_copied_to_pods<'a>(
-    operator: &dyn Operator,
+    operator: &dyn ResourceOperator,
     resource: &'a Value,
     name: &str,
 ) -> Option<&'a str> {
-    let ignored = array_at(resource, operator.ignored_annotations()?);
+    let ignored = array_at(resource, operator.pointer_to_ignored_annotations_list()?);
     annotation(resource, "/metadata/annotations", name).filter(|_| !ignored.iter().any(|listed| listed == name))
 }
 
 /// A working copy of an operator's resource, with the mark that will be stored with it.
 #[derive(Clone)]
 pub(crate) struct ResourceDraft {
-    pub(crate) operator: &'static dyn Operator,
+    pub(crate) operator: &'static dyn ResourceOperator,
     pub(crate) object: Value,
     pub(crate) field_mark: FieldMark,
 }
 
 impl ResourceDraft {
     /// Creates a draft of `object` with an empty mark.
-    pub(crate) fn new(operator: &'static dyn Operator, object: Value) -> Self {
+    pub(crate) fn new(operator: &'static dyn ResourceOperator, object: Value) -> Self {
         Self { operator, object, field_mark: FieldMark::default() }
     }
 
     /// Sets `field` to `value` and records it as owned. Returns false if the field can't be set in this resource.
-    pub(crate) fn write_owned_value(&mut self, field: &Field, value: &Value, derived: Option<&Derived>) -> bool {
+    pub(crate) fn write_owned_value(
+        &mut self,
+        field: &ResourceField,
+        value: &Value,
+        derived: Option<&Derived>,
+    ) -> bool {
         let owned = self.field_mark.owned.get(field).filter(|entry| has_marked_value(&self.object, field, entry));
-        let mut was = owned.map_or_else(|| field.get(&self.object), |entry| entry.was.clone());
-        if let Some(command) = field.list().filter(|_| !field.is_live() && was.is_none()) {
+        let mut was = owned.map_or_else(|| field.read_effective_value(&self.object), |entry| entry.was.clone());
+        if let Some(command) = field.directive_list_pointer().filter(|_| !field.is_live() && was.is_none()) {
             was = self.write_default_command_if_unset(field, &command);
         }
-        if !field.set(&mut self.object, value) {
+        if !field.try_set_value(&mut self.object, value) {
             return false;
         }
         let (limit, derive) = derived.map(|derived| (derived.limit.clone(), derived.by.clone())).unzip();
-        let entry = Entry { via: field.via().map(str::to_owned), set: value.clone(), was, limit, derive };
+        let entry =
+            Entry { via: field.directive_collection_key().map(str::to_owned), set: value.clone(), was, limit, derive };
         self.field_mark.owned.insert(field.clone(), entry);
         true
     }
 
     /// Writes a memory limit that comes from the default of a LimitRange, and records that origin in the mark.
-    pub(crate) fn write_limit_from_limit_range(&mut self, field: &Field, value: &Value) -> bool {
+    pub(crate) fn write_limit_from_limit_range(&mut self, field: &ResourceField, value: &Value) -> bool {
         let is_written = self.write_owned_value(field, value, None);
         if is_written && let Some(entry) = self.field_mark.owned.get_mut(field) {
             *entry = Entry { was: entry.was.take(), ..Entry::for_limit_from_limit_range(value.clone()) };
@@ -190,18 +198,22 @@ impl ResourceDraft {
 
     /// Writes the operator's default command at `at` if the resource has no command. Returns the default command if
     /// Plimsoll wrote it, either in this call or for another owned option.
-    fn write_default_command_if_unset(&mut self, field: &Field, at: &Pointer) -> Option<Value> {
+    fn write_default_command_if_unset(&mut self, field: &ResourceField, at: &Pointer) -> Option<Value> {
         if at.find(&self.object).is_some_and(|command| !command.is_null() && *command != json!([])) {
-            let mut siblings = self.field_mark.owned.iter().filter(|(other, _)| other.list() == field.list());
+            let mut siblings = self
+                .field_mark
+                .owned
+                .iter()
+                .filter(|(other, _)| other.directive_list_pointer() == field.directive_list_pointer());
             return siblings.find_map(|(_, entry)| entry.was.clone().filter(Value::is_array));
         }
-        let default = self.operator.default_command(&self.object)?;
+        let default = self.operator.default_server_command(&self.object)?;
         edit::set(&mut self.object, at, default.clone()).ok()?;
         Some(default)
     }
 
     /// Writes the value of a previously owned `entry` again, and records it as owned.
-    pub(crate) fn restore_owned_value(&mut self, field: &Field, entry: &Entry) -> bool {
+    pub(crate) fn restore_owned_value(&mut self, field: &ResourceField, entry: &Entry) -> bool {
         if entry.is_limit_from_limit_range() {
             return self.write_limit_from_limit_range(field, &entry.set);
         }
@@ -210,22 +222,27 @@ impl ResourceDraft {
     }
 
     /// Stops owning `field`, and restores the user's original if the field still has the value of `entry`.
-    pub(crate) fn revert_owned_value(&mut self, field: &Field, entry: &Entry) {
+    pub(crate) fn revert_owned_value(&mut self, field: &ResourceField, entry: &Entry) {
         self.field_mark.owned.remove(field);
         if !has_marked_value(&self.object, field, entry) {
             return;
         }
         match users_original_value(entry) {
             Some(was)
-                if field.get(&self.object).is_some_and(|value| are_equal_values_or_quantities(&value, &entry.set)) =>
+                if field
+                    .read_effective_value(&self.object)
+                    .is_some_and(|value| are_equal_values_or_quantities(&value, &entry.set)) =>
             {
-                field.set(&mut self.object, was);
+                field.try_set_value(&mut self.object, was);
             }
-            _ => field.remove(&mut self.object, &entry.set),
+            _ => field.remove_value(&mut self.object, &entry.set),
         }
-        if let Some(at) = field.list().filter(|at| entry.was.is_some() && at.find(&self.object) == entry.was.as_ref()) {
+        if let Some(at) = field
+            .directive_list_pointer()
+            .filter(|at| entry.was.is_some() && at.find(&self.object) == entry.was.as_ref())
+        {
             edit::remove(&mut self.object, &at);
-            field.remove(&mut self.object, &entry.set); // This call removes the parent block if it is empty.
+            field.remove_value(&mut self.object, &entry.set); // This call removes the parent block if it is empty.
         }
     }
 
@@ -243,7 +260,9 @@ impl ResourceDraft {
         let owned = &self.field_mark.owned;
         let [new, old] = [&self.object, stored]
             .map(|object| Self::new(self.operator, object.clone()).with_entries_reverted(owned).object);
-        for at in owned.keys().filter_map(Field::list).filter(|at| at.find(&new) == at.find(&old)) {
+        for at in
+            owned.keys().filter_map(ResourceField::directive_list_pointer).filter(|at| at.find(&new) == at.find(&old))
+        {
             if let Some(list) = at.find(stored) {
                 let _ = edit::set(&mut self.object, &at, list.clone()); // The list exists, so this can't fail.
             }
@@ -254,21 +273,25 @@ impl ResourceDraft {
 /// Returns a copy of `resource` with `values` written and the mark unchanged; `None` if a field can't be set.
 pub(crate) fn with_fields_written<'a>(
     resource: &Value,
-    mut values: impl Iterator<Item = (&'a Field, &'a Value)>,
+    mut values: impl Iterator<Item = (&'a ResourceField, &'a Value)>,
 ) -> Option<Value> {
-    let mut draft = ResourceDraft::new(operator_of(&ObjectRef::of(resource))?, resource.clone());
+    let mut draft = ResourceDraft::new(find_operator_of_resource(&ObjectRef::of(resource))?, resource.clone());
     values.all(|(field, value)| draft.write_owned_value(field, value, None)).then_some(draft.object)
 }
 
 /// Stops the operator from copying the mark into its Pod templates, which would restart the Pods.
-pub(crate) fn exclude_mark_from_pod_templates(operator: &dyn Operator, resource: &mut Value) {
+pub(crate) fn exclude_mark_from_pod_templates(operator: &dyn ResourceOperator, resource: &mut Value) {
     exclude_annotation_from_pod_templates(operator, resource, ANNOTATION);
 }
 
 /// Restores the stored order of the annotations that the operator is told not to copy, so that applying the same
 /// manifest stores the same spec.
-pub(crate) fn restore_order_of_excluded_annotations(operator: &dyn Operator, stored: &Value, resource: &mut Value) {
-    let Some(at) = operator.ignored_annotations() else { return };
+pub(crate) fn restore_order_of_excluded_annotations(
+    operator: &dyn ResourceOperator,
+    stored: &Value,
+    resource: &mut Value,
+) {
+    let Some(at) = operator.pointer_to_ignored_annotations_list() else { return };
     let (old, new) = (array_at(stored, at), array_at(resource, at));
     if old != new && sorted_names(old) == sorted_names(new) {
         let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The list exists.
@@ -282,9 +305,9 @@ fn sorted_names(names: &[Value]) -> Vec<Option<&str>> {
 }
 
 /// Adds `name` to the resource's list of annotations that the operator does not copy into Pod templates.
-pub(crate) fn exclude_annotation_from_pod_templates(operator: &dyn Operator, resource: &mut Value, name: &str) {
+pub(crate) fn exclude_annotation_from_pod_templates(operator: &dyn ResourceOperator, resource: &mut Value, name: &str) {
     let is_copied = read_annotation_if_copied_to_pods(operator, resource, name).is_some();
-    let Some(at) = operator.ignored_annotations().filter(|_| is_copied) else { return };
+    let Some(at) = operator.pointer_to_ignored_annotations_list().filter(|_| is_copied) else { return };
     let mut ignored = array_at(resource, at).to_vec();
     ignored.push(json!(name));
     // This fails only for a malformed spec, which the API server refuses anyway.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::edit;
 use super::resource::{FieldMark, ResourceDraft};
 use crate::kubernetes::{ObjectRef, scalar_to_string};
-use crate::operators::{Field, operator_of};
+use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::redis::contains_no_password;
 
 /// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
@@ -18,9 +18,9 @@ pub(crate) fn extract_owned_resource_fields(resource: &Value) -> Option<Value> {
     let mut lines = json!({"apiVersion": resource["apiVersion"], "kind": resource["kind"], "metadata": metadata});
     for (field, entry) in owned.iter().filter(|(field, _)| !may_contain_password(field, &original)) {
         // A list is copied whole, because a different order of the words in `command` would restart the Pods.
-        match field.list().and_then(|at| Some((at.find(resource)?.clone(), at))) {
+        match field.directive_list_pointer().and_then(|at| Some((at.find(resource)?.clone(), at))) {
             Some((list, at)) => drop(edit::set(&mut lines, &at, list).ok()?),
-            None => drop(field.set(&mut lines, &entry.set)),
+            None => drop(field.try_set_value(&mut lines, &entry.set)),
         }
     }
     Some(lines)
@@ -40,13 +40,16 @@ pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<Omitted
     let owned = FieldMark::read(resource).owned;
     let mut sensitive_fields: Vec<_> =
         owned.iter().filter(|(field, _)| may_contain_password(field, &original)).collect();
-    sensitive_fields
-        .sort_by_cached_key(|(field, _)| find_last_option_offset(field.list()?.find(resource)?, field.name()));
+    sensitive_fields.sort_by_cached_key(|(field, _)| {
+        find_last_option_offset(field.directive_list_pointer()?.find(resource)?, field.name())
+    });
     for (field, entry) in sensitive_fields {
         let dashes = if field.is_live() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.name(), scalar_to_string(&entry.set));
-        let advice =
-            format!("append `{words}` to {} by hand: the list may hold a password, so it is not shown", field.path());
+        let advice = format!(
+            "append `{words}` to {} by hand: the list may hold a password, so it is not shown",
+            field.display_path()
+        );
         omitted_values.push(OmittedValue { name: field.name().to_owned(), advice });
     }
     omitted_values
@@ -61,12 +64,14 @@ pub(crate) fn find_last_option_offset(words: &Value, directive_name: &str) -> Op
 /// Returns an operator's resource without its owned values; `None` if the object is not an operator's resource.
 fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
     Some(
-        ResourceDraft::new(operator_of(&ObjectRef::of(resource))?, resource.clone())
+        ResourceDraft::new(find_operator_of_resource(&ObjectRef::of(resource))?, resource.clone())
             .with_entries_reverted(&FieldMark::read(resource).owned)
             .object,
     )
 }
 
-fn may_contain_password(field: &Field, users_resource: &Value) -> bool {
-    field.list().is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_password(list)))
+fn may_contain_password(field: &ResourceField, users_resource: &Value) -> bool {
+    field
+        .directive_list_pointer()
+        .is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_password(list)))
 }

@@ -8,7 +8,7 @@ use super::exception::{Exception, to_utc_date};
 use super::set::Policies;
 use super::shadowing::warn_of_shadowed_custom_rules;
 use crate::kubernetes::{Kind, ObjectRef};
-use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, hint};
+use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, format_name_suggestion};
 
 impl Policies {
     /// Validates policy files, given as pairs of name and text. Returns warnings, such as for exceptions that have no
@@ -36,7 +36,7 @@ impl Policies {
             };
             warnings.extend(warn_of_unknown_ruleset(&document.value));
             warnings.extend(loaded.policies.iter().filter_map(|other| warn_of_shadowed_custom_rules(policy, other)));
-            loaded.notes.extend(document.with_spans(warnings));
+            loaded.notes.extend(document.locate_diagnostics(warnings));
         }
         let has_policies = !loaded.policies.is_empty();
         let policies = Self::from_loaded_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
@@ -45,7 +45,7 @@ impl Policies {
             if has_policies {
                 warnings.extend(policies.list_policy_dependent_exception_warnings(exception));
             }
-            document.with_spans(warnings)
+            document.locate_diagnostics(warnings)
         });
         Ok(loaded.notes.into_iter().chain(warnings).map(Warning).collect())
     }
@@ -96,7 +96,7 @@ impl Policies {
         let known: Vec<&str> = self.list_custom_rule_ids().collect();
         for (index, rule) in exception.rules.iter().enumerate() {
             if rule.starts_with("custom/") && !known.contains(&rule.as_str()) {
-                let message = format!("no policy has the rule `{rule}`{}", hint(rule, &known));
+                let message = format!("no policy has the rule `{rule}`{}", format_name_suggestion(rule, &known));
                 warnings.push(Diagnostic::new(spec.key("rules").index(index), message));
             }
         }

@@ -21,7 +21,7 @@ use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
-use crate::yaml::hint;
+use crate::yaml::format_name_suggestion;
 
 /// The policies in force. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -292,7 +292,10 @@ impl Policies {
         let known: Vec<&str> = built_in.chain(notices).chain(self.list_custom_rule_ids()).collect();
         let is_known = known.contains(&rule_id);
         (!is_known).then(|| {
-            format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)", hint(rule_id, &known))
+            format!(
+                "there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)",
+                format_name_suggestion(rule_id, &known)
+            )
         })
     }
 

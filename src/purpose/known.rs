@@ -68,13 +68,13 @@ impl PurposeSource {
         matches!(self, Self::Labels | Self::Client)
     }
 
-    pub(crate) fn is_seen_at_admission(self) -> bool {
+    pub(crate) fn is_visible_to_webhook(self) -> bool {
         matches!(self, Self::Annotation | Self::Policy | Self::Labels)
     }
 }
 
 impl KnownPurpose {
-    pub(crate) fn declared(value: Purpose, source: PurposeSource) -> Self {
+    pub(crate) fn from_declaration(value: Purpose, source: PurposeSource) -> Self {
         Self {
             value,
             source,
@@ -87,20 +87,20 @@ impl KnownPurpose {
     }
 
     /// Returns the strictest of `purposes`, or the first if several are equally strict.
-    pub(crate) fn strictest(purposes: impl IntoIterator<Item = Self>) -> Option<Self> {
+    pub(crate) fn merge_into_strictest(purposes: impl IntoIterator<Item = Self>) -> Option<Self> {
         purposes.into_iter().reduce(|first, second| {
             let (mut strictest, other) = if second.value > first.value { (second, first) } else { (first, second) };
             strictest.only_copy_of = strictest.only_copy_of.or(other.only_copy_of);
             // One application's default eviction policy is not valid for the keys of another queue or store on the same
             // server.
-            if other.keeps_keys() && other.shipped_policy != strictest.shipped_policy {
+            if other.is_queue_or_store() && other.shipped_policy != strictest.shipped_policy {
                 strictest.shipped_policy = None;
             }
             strictest
         })
     }
 
-    pub(crate) fn ships(&self, maxmemory_policy: &str) -> bool {
+    pub(crate) fn is_application_default_eviction_policy(&self, maxmemory_policy: &str) -> bool {
         self.shipped_policy.is_some_and(|shipped| shipped.eq_ignore_ascii_case(maxmemory_policy))
     }
 
@@ -114,16 +114,16 @@ impl KnownPurpose {
 
     /// Returns true for a cache that is declared, or inferred from the server's own labels. One client is not enough
     /// evidence, since the server may have other clients.
-    pub(crate) fn may_lose_keys(&self) -> bool {
+    pub(crate) fn is_known_to_tolerate_eviction(&self) -> bool {
         self.value == Purpose::Cache && self.source != PurposeSource::Client
     }
 
-    pub(crate) fn keeps_keys(&self) -> bool {
+    pub(crate) fn is_queue_or_store(&self) -> bool {
         self.value != Purpose::Cache
     }
 
     /// Names the server in a message, such as `this queue`, followed by the evidence if the purpose is inferred.
-    pub(crate) fn name_server(&self) -> String {
+    pub(crate) fn describe_server_for_message(&self) -> String {
         match &self.sign {
             Some(sign) => format!("this {} (inferred from {sign})", self.value),
             None => format!("this {}", self.value),

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::known::{KnownPurpose, PurposeSource};
 use super::value::Purpose;
 
-const TEXT: &str = include_str!("signs.toml");
+const APPLICATIONS_TOML: &str = include_str!("signs.toml");
 /// The known applications by name. A test checks that `signs.toml` parses.
 static APPLICATIONS: LazyLock<BTreeMap<String, Application>> =
-    LazyLock::new(|| toml::from_str(TEXT).unwrap_or_default());
+    LazyLock::new(|| toml::from_str(APPLICATIONS_TOML).unwrap_or_default());
 
 /// The labels that may name the application that a server belongs to.
 const NAMING_LABELS: [&str; 8] = [
@@ -53,7 +53,7 @@ struct Application {
 
 /// A piece of evidence that a known application, such as Sidekiq, uses a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sign {
+pub(crate) struct PurposeEvidence {
     pub(crate) purpose: Purpose,
     application: String,
     /// A description of the evidence, such as `the command sidekiq`.
@@ -69,30 +69,31 @@ pub(crate) enum SettingUse {
     /// The setting's name contains "cache". That does not prove a cache, but the client's jobs may be on another
     /// server.
     Caching,
-    Known(Box<Sign>),
+    Known(Box<PurposeEvidence>),
 }
 
 /// The evidence on the applications that one client workload runs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct ClientSigns {
-    signs: Vec<Sign>,
+pub(crate) struct ClientEvidence {
+    signs: Vec<PurposeEvidence>,
     /// The applications whose server address is set explicitly. Their other evidence does not apply to further servers.
     addressed: Vec<String>,
 }
 
-impl Sign {
+impl PurposeEvidence {
     fn new(name: &str, application: &Application, evidence: String) -> Self {
         Self { purpose: application.purpose, application: name.to_owned(), evidence }
     }
 
     /// Returns true if `name` contains one of the application's names as a hyphen-delimited word.
-    pub(crate) fn is_named_in(&self, name: &str) -> bool {
+    pub(crate) fn is_application_mentioned_in(&self, name: &str) -> bool {
         let application = APPLICATIONS.get(&self.application);
-        application.is_some_and(|application| application.names.iter().any(|word| has_word(name, word)))
+        application
+            .is_some_and(|application| application.names.iter().any(|word| contains_hyphen_delimited_word(name, word)))
     }
 
     /// Returns the purpose that this evidence implies for the server that the named client uses.
-    pub(crate) fn to_purpose(&self, client_name: &str) -> KnownPurpose {
+    pub(crate) fn to_inferred_purpose(&self, client_name: &str) -> KnownPurpose {
         let sign = Some(format!("{} of {client_name}", self.evidence));
         let only_copy_of =
             APPLICATIONS.get(&self.application).and_then(|application| application.only_copy_of.as_deref());
@@ -101,40 +102,40 @@ impl Sign {
             source: PurposeSource::Client,
             sign,
             eviction_risk: None,
-            shipped_policy: self.shipped_policy(),
+            shipped_policy: self.application_default_eviction_policy(),
             only_copy_of,
             other_clients: Vec::new(),
         }
     }
 
-    fn shipped_policy(&self) -> Option<&'static str> {
+    fn application_default_eviction_policy(&self) -> Option<&'static str> {
         APPLICATIONS.get(&self.application)?.ships_policy.as_deref()
     }
 }
 
 impl SettingUse {
-    pub(crate) fn is_general(&self) -> bool {
+    pub(crate) fn has_no_purpose_hint(&self) -> bool {
         matches!(self, Self::General)
     }
 }
 
-impl ClientSigns {
+impl ClientEvidence {
     pub(crate) fn is_empty(&self) -> bool {
         self.signs.is_empty() && self.addressed.is_empty()
     }
 
     /// Adds the evidence in a container's image and lower-case command line. Returns true if there is any.
-    pub(crate) fn read_container(&mut self, image: &str, command_line: &str) -> bool {
+    pub(crate) fn try_add_evidence_from_container(&mut self, image: &str, command_line: &str) -> bool {
         let mut is_known = false;
-        let path = image_path(image);
+        let path = strip_image_tag_and_digest(image);
         let words: Vec<&str> = command_line.split([' ', '\t', '\n', '/', '"', '\'', ';']).collect();
         for (name, application) in APPLICATIONS.iter() {
-            if let Some(known) = application.images.iter().find(|known| is_image(path, known)) {
-                self.add(Sign::new(name, application, format!("the image {known}")));
+            if let Some(known) = application.images.iter().find(|known| matches_image_pattern(path, known)) {
+                self.add_if_new(PurposeEvidence::new(name, application, format!("the image {known}")));
                 is_known = true;
             }
-            if let Some(known) = application.commands.iter().find(|known| has_in_order(&words, known)) {
-                self.add(Sign::new(name, application, format!("the command `{known}`")));
+            if let Some(known) = application.commands.iter().find(|known| contains_words_in_order(&words, known)) {
+                self.add_if_new(PurposeEvidence::new(name, application, format!("the command `{known}`")));
                 is_known = true;
             }
         }
@@ -142,19 +143,22 @@ impl ClientSigns {
     }
 
     /// Adds the evidence in the name of a release's Helm chart.
-    pub(crate) fn read_chart(&mut self, chart_name: &str) {
+    pub(crate) fn add_evidence_from_chart_name(&mut self, chart_name: &str) {
         for (name, application) in APPLICATIONS.iter() {
-            if let Some(known) =
-                application.names.iter().chain(&application.charts).find(|known| has_word(chart_name, known))
+            if let Some(known) = application
+                .names
+                .iter()
+                .chain(&application.charts)
+                .find(|known| contains_hyphen_delimited_word(chart_name, known))
             {
-                self.add(Sign::new(name, application, format!("the chart {known}")));
+                self.add_if_new(PurposeEvidence::new(name, application, format!("the chart {known}")));
             }
         }
     }
 
     /// Adds the evidence in a lower-case line such as `name=value` or `name: value`. Returns the hint that the
     /// setting's name gives about the servers in its value.
-    pub(crate) fn read_setting(&mut self, line: &str) -> SettingUse {
+    pub(crate) fn add_and_classify_setting(&mut self, line: &str) -> SettingUse {
         const PADDING: [char; 5] = [' ', '\t', '"', '\'', ','];
         let Some((key, value)) = line.split_once(['=', ':']) else { return SettingUse::General };
         let key = key.trim_matches(PADDING).to_ascii_uppercase().replace(['-', '.'], "_");
@@ -162,17 +166,18 @@ impl ClientSigns {
         let mut usage = if key.contains("CACH") { SettingUse::Caching } else { SettingUse::General };
         for (name, application) in APPLICATIONS.iter() {
             if value == "redis"
-                && let Some(known) = application.switches.iter().find(|known| ends_with_part(&key, known, '_'))
+                && let Some(known) = application.switches.iter().find(|known| ends_with_whole_segment(&key, known, '_'))
             {
-                self.add(Sign::new(name, application, format!("{known}=redis")));
+                self.add_if_new(PurposeEvidence::new(name, application, format!("{known}=redis")));
             }
-            let Some(known) = application.addresses.iter().find(|known| ends_with_part(&key, known, '_')) else {
+            let Some(known) = application.addresses.iter().find(|known| ends_with_whole_segment(&key, known, '_'))
+            else {
                 continue;
             };
-            let sign = Sign::new(name, application, format!("the setting {known}"));
+            let sign = PurposeEvidence::new(name, application, format!("the setting {known}"));
             let host = value.rsplit('@').next().unwrap_or_default();
             if host.contains('$') && value.starts_with("redis") {
-                self.add(sign.clone()); // The host comes from another setting.
+                self.add_if_new(sign.clone()); // The host comes from another setting.
             } else if !value.is_empty() && !value.starts_with('$') && !self.addressed.contains(name) {
                 self.addressed.push(name.clone());
             }
@@ -182,7 +187,7 @@ impl ClientSigns {
     }
 
     /// Returns the evidence with the strictest purpose for a server that the client names in a setting.
-    pub(crate) fn sign_for<'a>(&'a self, usage: &'a SettingUse) -> Option<&'a Sign> {
+    pub(crate) fn strictest_evidence_for_setting<'a>(&'a self, usage: &'a SettingUse) -> Option<&'a PurposeEvidence> {
         match usage {
             SettingUse::Known(sign) => Some(sign),
             SettingUse::Caching => None,
@@ -190,12 +195,12 @@ impl ClientSigns {
                 let candidates = self.signs.iter().filter(|sign| !self.addressed.contains(&sign.application));
                 // For equal purposes, prefer an application with its own eviction policy to the framework that it is
                 // built on.
-                candidates.max_by_key(|sign| (sign.purpose, sign.shipped_policy()))
+                candidates.max_by_key(|sign| (sign.purpose, sign.application_default_eviction_policy()))
             }
         }
     }
 
-    fn add(&mut self, sign: Sign) {
+    fn add_if_new(&mut self, sign: PurposeEvidence) {
         if !self.signs.contains(&sign) {
             self.signs.push(sign);
         }
@@ -204,7 +209,10 @@ impl ClientSigns {
 
 /// Infers the purpose of a server that is bundled with an application. `label` returns the value of a label of the
 /// server.
-pub(crate) fn find_label_sign<'a>(server_name: &str, label: impl Fn(&str) -> Option<&'a str>) -> Option<KnownPurpose> {
+pub(crate) fn infer_purpose_from_server_labels<'a>(
+    server_name: &str,
+    label: impl Fn(&str) -> Option<&'a str>,
+) -> Option<KnownPurpose> {
     let naming: Vec<(&str, &str)> = NAMING_LABELS.iter().filter_map(|key| Some((*key, label(key)?))).collect();
     // An application with a queue may have a second server for its cache.
     let may_be_second = server_name.contains("cache");
@@ -216,7 +224,9 @@ pub(crate) fn find_label_sign<'a>(server_name: &str, label: impl Fn(&str) -> Opt
         } else if application.purpose == Purpose::Cache || may_be_second {
             continue;
         } else {
-            let named = naming.iter().find(|(_, value)| application.names.iter().any(|word| has_word(value, word)));
+            let named = naming
+                .iter()
+                .find(|(_, value)| application.names.iter().any(|word| contains_hyphen_delimited_word(value, word)));
             let Some((key, _)) = named else { continue };
             format!("{name} in the label {key}")
         };
@@ -230,11 +240,11 @@ pub(crate) fn find_label_sign<'a>(server_name: &str, label: impl Fn(&str) -> Opt
             other_clients: Vec::new(),
         });
     }
-    KnownPurpose::strictest(purposes)
+    KnownPurpose::merge_into_strictest(purposes)
 }
 
 /// Returns an image reference without its tag and digest. A registry's port is kept.
-fn image_path(image: &str) -> &str {
+fn strip_image_tag_and_digest(image: &str) -> &str {
     let named = image.split('@').next().unwrap_or_default();
     match named.rsplit_once(':') {
         Some((path, tag)) if !tag.contains('/') => path,
@@ -242,26 +252,26 @@ fn image_path(image: &str) -> &str {
     }
 }
 
-fn is_image(image_path: &str, pattern: &str) -> bool {
+fn matches_image_pattern(image_path: &str, pattern: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(start) => image_path.rsplit('/').next().is_some_and(|name| name.starts_with(start)),
-        None => ends_with_part(image_path, pattern, '/'),
+        None => ends_with_whole_segment(image_path, pattern, '/'),
     }
 }
 
 /// Returns true if `text` equals `suffix`, or ends with `separator` followed by `suffix`.
-fn ends_with_part(text: &str, suffix: &str, separator: char) -> bool {
+fn ends_with_whole_segment(text: &str, suffix: &str, separator: char) -> bool {
     text.strip_suffix(suffix).is_some_and(|before| before.is_empty() || before.ends_with(separator))
 }
 
 /// Returns true if `name` contains `word`, delimited by hyphens or by the ends of `name`. `word` may contain hyphens
 /// itself.
-fn has_word(name: &str, word: &str) -> bool {
+fn contains_hyphen_delimited_word(name: &str, word: &str) -> bool {
     let mut ends = name.match_indices('-').map(|(index, _)| index).chain([name.len()]);
-    ends.any(|end| name.get(..end).is_some_and(|start| ends_with_part(start, word, '-')))
+    ends.any(|end| name.get(..end).is_some_and(|start| ends_with_whole_segment(start, word, '-')))
 }
 
-fn has_in_order(words: &[&str], wanted_words: &str) -> bool {
+fn contains_words_in_order(words: &[&str], wanted_words: &str) -> bool {
     let mut rest = words.iter();
     wanted_words.split(' ').all(|wanted| rest.any(|word| *word == wanted))
 }
@@ -272,7 +282,7 @@ mod tests {
 
     #[test]
     fn table_entries_have_the_letter_case_that_matching_expects() {
-        let table: BTreeMap<String, Application> = toml::from_str(TEXT).unwrap();
+        let table: BTreeMap<String, Application> = toml::from_str(APPLICATIONS_TOML).unwrap();
         for (name, application) in &table {
             for word in application.names.iter().chain(&application.images).chain(&application.commands) {
                 assert_eq!(*word, word.to_ascii_lowercase(), "{name}");

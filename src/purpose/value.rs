@@ -36,7 +36,7 @@ impl Purpose {
     }
 
     /// Returns the `maxmemory-policy` that suits this purpose.
-    pub(crate) fn eviction_policy(self) -> &'static str {
+    pub(crate) fn recommended_eviction_policy(self) -> &'static str {
         match self {
             Self::Cache => "allkeys-lru",
             Self::Store | Self::Queue => "noeviction",

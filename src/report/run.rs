@@ -12,7 +12,7 @@ use super::repair::Repair;
 use super::rollout::NextRollout;
 use super::settings::{RunSettings, SavedGate};
 use super::triage::Triage;
-use crate::impact::{Creation, NamespaceMemory, NamespaceMode, SideEffects};
+use crate::impact::{CreationOutcome, NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::UnjudgedInput;
@@ -54,7 +54,7 @@ pub(crate) struct RunReport {
     /// For a cluster, the workloads that the webhook would deny if they were created again.
     pub(crate) refusals: Option<Vec<DeniedCreation>>,
     /// For a cluster, the rules that would deny or patch each workload if it were created anew.
-    pub(crate) creations: BTreeMap<ObjectRef, Creation>,
+    pub(crate) creations: BTreeMap<ObjectRef, CreationOutcome>,
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub(crate) repairs: Vec<Repair>,
     /// The memory that fixes add to each namespace's requests, at the next rollouts or when the manifests are applied.

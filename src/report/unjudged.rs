@@ -32,16 +32,18 @@ impl RunReport {
 
     pub(super) fn should_fail_for_unjudged_input(&self, input: &UnjudgedInput, strictness: Strictness) -> bool {
         match strictness {
-            Strictness::Strict if input.is_unchanged() && input.is_server() => true,
+            Strictness::Strict if input.is_unaffected_by_change() && input.is_likely_redis_server() => true,
             Strictness::Strict => input.since == Ruleset::FIRST || self.ruleset >= Some(input.since),
-            Strictness::Usual => self.may_miss_redis_server_in(input) && self.ruleset >= Some(input.ruleset_to_fail()),
+            Strictness::Usual => {
+                self.may_miss_redis_server_in(input) && self.ruleset >= Some(input.first_ruleset_that_fails_check())
+            }
         }
     }
 
     /// Returns true if an unjudged input probably contains a Redis server that the findings miss. This is false in an
     /// audit, which sees the workloads that such an input creates.
     pub(super) fn may_miss_redis_server_in(&self, input: &UnjudgedInput) -> bool {
-        input.is_server() && !input.is_unchanged() && self.triage.is_none()
+        input.is_likely_redis_server() && !input.is_unaffected_by_change() && self.triage.is_none()
     }
 }
 
@@ -63,7 +65,10 @@ mod tests {
             ("0.5", "0.5", true, true),
         ] {
             let mut report = RunReport { ruleset: named.parse().ok(), ..RunReport::default() };
-            report.add_unjudged_inputs(vec![UnjudgedInput::unsupported(Diagnostic::default(), since.parse().unwrap())]);
+            report.add_unjudged_inputs(vec![UnjudgedInput::for_unsupported_server(
+                Diagnostic::default(),
+                since.parse().unwrap(),
+            )]);
             assert_eq!(report.should_fail_as_incomplete(Strictness::Usual), usual, "{since} under {named}");
             assert_eq!(report.should_fail_as_incomplete(Strictness::Strict), strict, "{since} under {named}");
         }

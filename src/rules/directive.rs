@@ -94,7 +94,10 @@ impl ProposedFix {
                 return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
             }
             Delivery::Unknown(needs) => {
-                remarks.push(ViolationRemark::Caveat(format!("where it takes effect is unknown: {}", needs.reason())));
+                remarks.push(ViolationRemark::Caveat(format!(
+                    "where it takes effect is unknown: {}",
+                    needs.format_reason_clause()
+                )));
                 let fix = Fix { needs: Some(needs.clone()), ..Fix::display(&format!("set `{line}`")) };
                 return Self { remarks, ..fix.into() };
             }

@@ -259,7 +259,10 @@ impl Fix {
     /// `description`.
     #[must_use]
     pub fn waiting_for(description: &str, needs: &Needs) -> Self {
-        Self { needs: Some(needs.clone()), ..Self::display(&format!("{description} is unknown: {}", needs.reason())) }
+        Self {
+            needs: Some(needs.clone()),
+            ..Self::display(&format!("{description} is unknown: {}", needs.format_reason_clause()))
+        }
     }
 
     /// Creates a fix with the given applicability and no edits.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::maxmemory::size;
 use crate::kubernetes::{ObjectRef, Place, Pointer, scalar_to_string};
-use crate::operators::{CONTAINER, Component, Feature, Switch, field_name};
+use crate::operators::{CONTAINER, Component, FeatureSwitch, OperatorFeature, format_field_path};
 use crate::purpose::{PURPOSE, Purpose};
 use crate::workload::ValueEdit;
 
@@ -153,10 +153,10 @@ impl AdviceStep {
 
     /// Returns the field of the custom resource that makes the operator create the claim or PodDisruptionBudget of this
     /// step.
-    pub(crate) fn find_operator_feature_field<'c>(&self, component: &'c Component) -> Option<&'c Switch> {
+    pub(crate) fn find_operator_feature_field<'c>(&self, component: &'c Component) -> Option<&'c FeatureSwitch> {
         let feature = match self {
-            Self::Claim(_) => Feature::Claim,
-            Self::DisruptionBudget => Feature::DisruptionBudget,
+            Self::Claim(_) => OperatorFeature::Claim,
+            Self::DisruptionBudget => OperatorFeature::DisruptionBudget,
             _ => return None,
         };
         component.switches.iter().find(|switch| switch.feature == feature)
@@ -166,16 +166,16 @@ impl AdviceStep {
     fn describe_directive_location_in_resource(&self, component: Option<&Component>) -> Option<String> {
         let (Self::Directive { value, .. }, Some(component)) = (self, component) else { return None };
         component
-            .find_other_place(value)
-            .or(component.directives.as_ref().map(|field| format!("in {}", field_name(field))))
+            .describe_alternative_directive_location(value)
+            .or(component.directives.as_ref().map(|field| format!("in {}", format_field_path(field))))
     }
 
     /// Formats the step as advice. If `component` is given, the advice uses the field names of its custom resource.
     fn format_as_clause(&self, component: Option<&Component>) -> AdviceClause {
-        if let Some(Switch { field, value, .. }) =
+        if let Some(FeatureSwitch { field, value, .. }) =
             component.and_then(|component| self.find_operator_feature_field(component))
         {
-            return AdviceClause { verb: "set", rest: format!("{} to {value}", field_name(field)) };
+            return AdviceClause { verb: "set", rest: format!("{} to {value}", format_field_path(field)) };
         }
         let (verb, rest) = match self {
             Self::Directive { name, value } => match self.describe_directive_location_in_resource(component) {
@@ -261,8 +261,9 @@ fn join_as_prose_list(items: &[&str], last_separator: &str) -> String {
 
 /// Returns the name of the field with the server's requests and limits, in the container or in the custom resource.
 pub(super) fn resources_field_name(component: Option<&Component>) -> String {
-    let field = component.and_then(|component| component.field_of(&Pointer::new(CONTAINER).key("resources")));
-    field.map_or_else(|| "resources".to_owned(), |field| field_name(&field))
+    let field = component
+        .and_then(|component| component.find_resource_field_copied_to(&Pointer::new(CONTAINER).key("resources")));
+    field.map_or_else(|| "resources".to_owned(), |field| format_field_path(&field))
 }
 
 fn format_field_change(
@@ -271,8 +272,11 @@ fn format_field_change(
     value: &Value,
     component: Option<&Component>,
 ) -> AdviceClause {
-    let name = match component.filter(|_| object.is_none()).and_then(|component| component.field_of(at)) {
-        Some(field) => field_name(&field),
+    let name = match component
+        .filter(|_| object.is_none())
+        .and_then(|component| component.find_resource_field_copied_to(at))
+    {
+        Some(field) => format_field_path(&field),
         None => format_short_field_path(at),
     };
     let place = object.map_or(String::new(), |object| format!(" in {} {}", object.kind, object.name));

@@ -95,10 +95,13 @@ impl Fixture {
             let purpose = scene.find_declared_purpose(None, None);
             rule.check_scene(&scene.with_purpose(purpose), &mut findings);
         }
-        for expansion in self.objects.iter().filter_map(|object| operators::expand(object, &self.inventory)) {
-            let (component, workload) = expansion.read(Surroundings::from(&self.inventory as &dyn Inventory)).remove(0);
+        for expansion in
+            self.objects.iter().filter_map(|object| operators::expand_into_components(object, &self.inventory))
+        {
+            let (component, workload) =
+                expansion.into_components_with_models(Surroundings::from(&self.inventory as &dyn Inventory)).remove(0);
             let context = Context::new(door, lifecycle, Derivation::default());
-            let inventory = component.inventory(inventory);
+            let inventory = component.inventory_with_generated_objects(inventory);
             let scene = Scene::new(&context, &workload, &component.object, &inventory);
             rule.check_scene(&scene.with_operator_component(&component), &mut findings);
         }

@@ -10,7 +10,7 @@ use super::harm::Harm;
 use super::input::RequiredRuleInput;
 use super::rule::ConfiguredRule;
 use super::same_cause::SameCause;
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 
 /// The group of settings that a rule checks and fixes. The engine selects rules by this group, regardless of their
 /// stage.
@@ -53,7 +53,7 @@ pub(crate) struct RuleTraits {
     /// The topic of the Helm values that the advice points to, if the chart has no value for the fix's steps.
     pub(crate) chart_topic: Option<ChartTopic>,
     /// The feature of an operator's custom resource that fixes the rule's findings when it is turned on.
-    pub(crate) feature: Option<Feature>,
+    pub(crate) feature: Option<OperatorFeature>,
     /// The function that configures the rule with the memory limit, in bytes, that the user passed to `fix --memory`.
     pub(crate) with_first_limit: Option<fn(u64) -> Arc<dyn ConfiguredRule>>,
     /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`

@@ -19,16 +19,16 @@ pub(crate) struct AppliedObject {
     /// True if the patch fixes a finding.
     pub(crate) is_fixed: bool,
     /// The webhook's denial; `None` if the object was stored.
-    pub(crate) refusal: Option<Refusal>,
+    pub(crate) refusal: Option<WebhookDenial>,
     /// The reason why no webhook was called for the object, which is then stored unchanged.
-    pub(crate) kept_away: Option<String>,
+    pub(crate) skip_reason: Option<String>,
     /// One message for each webhook call at which a match condition could not be evaluated.
     pub(crate) notes: Vec<String>,
 }
 
 /// A webhook's denial of an object.
 #[derive(Debug, Clone)]
-pub(crate) struct Refusal {
+pub(crate) struct WebhookDenial {
     /// The name under which the denying webhook is registered with the API server.
     pub(crate) webhook: String,
     pub(crate) message: String,

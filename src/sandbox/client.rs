@@ -36,12 +36,12 @@ pub(crate) enum ClientError {
 }
 
 /// A connection to the webhook.
-pub(crate) struct Client {
+pub(crate) struct WebhookClient {
     sender: SendRequest<Full<Bytes>>,
     address: SocketAddr,
 }
 
-impl Client {
+impl WebhookClient {
     /// Connects to the webhook at `address`, whose certificate must be signed by the CA in `ca_pem`.
     pub(crate) async fn connect(address: SocketAddr, ca_pem: &str) -> Result<Self, ClientError> {
         let mut roots = RootCertStore::empty();
@@ -60,7 +60,7 @@ impl Client {
     }
 
     /// Posts a review to `/mutate` or `/validate`, and returns the whole `AdmissionReview` of the response.
-    pub(crate) async fn post(&mut self, path: &str, review: &Value) -> Result<Value, ClientError> {
+    pub(crate) async fn post_admission_review(&mut self, path: &str, review: &Value) -> Result<Value, ClientError> {
         let request = Request::post(format!("https://{}{path}?timeout=3s", self.address))
             .header(HOST, self.address.to_string())
             .header(CONTENT_TYPE, "application/json")

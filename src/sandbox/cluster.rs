@@ -9,33 +9,33 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::applied::{AppliedObject, Refusal};
-use super::client::Client;
+use super::applied::{AppliedObject, WebhookDenial};
+use super::client::WebhookClient;
 use super::error::SandboxError;
-use super::merge::apply_over;
-use super::registrations::{Asking, Called, Hooks, Stage, resource};
+use super::merge::merge_manifest_into_stored;
+use super::registrations::{RegisteredWebhooks, WebhookMatch, WebhookPhase, WebhookRequest, plural_resource_name};
 use crate::admission::{Certificate, Config, Handle, Limits, Server};
 use crate::engine::{FIXED_RULES_ANNOTATION, usual_user};
 use crate::kubernetes::{Lookup, Lookups as _, MemoryLookups, ObjectRef};
 use crate::policy::{Labels, Policies};
 
 /// A simulated API server with a running webhook and the objects that were admitted.
-pub(crate) struct Cluster {
+pub(crate) struct SimulatedCluster {
     stored: Arc<MemoryLookups>,
     /// The last applied manifest of each object.
     manifests: BTreeMap<ObjectRef, Value>,
-    client: Client,
+    client: WebhookClient,
     handle: Handle,
-    hooks: Hooks,
-    reviews: usize,
-    took: Duration,
+    hooks: RegisteredWebhooks,
+    review_count: usize,
+    total_review_time: Duration,
 }
 
-impl Cluster {
+impl SimulatedCluster {
     /// Starts an empty cluster with these namespaces, and a webhook that enforces `policies`.
     pub(crate) async fn start(policies: Policies, namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
         let policies = policies.with_namespaces(namespaces.clone());
-        let hooks = Hooks::shipped(namespaces)?;
+        let hooks = RegisteredWebhooks::from_shipped_manifest(namespaces)?;
         let stored = Arc::new(MemoryLookups::default());
         let config = Config {
             listen: ([127, 0, 0, 1], 0).into(),
@@ -47,45 +47,54 @@ impl Cluster {
             limits: Limits::default(),
         };
         let handle = Server::start(config).await?;
-        let client = Client::connect(handle.addr(), handle.ca_pem().unwrap_or_default()).await?;
-        Ok(Self { stored, manifests: BTreeMap::new(), client, handle, hooks, reviews: 0, took: Duration::ZERO })
+        let client = WebhookClient::connect(handle.addr(), handle.ca_pem().unwrap_or_default()).await?;
+        Ok(Self {
+            stored,
+            manifests: BTreeMap::new(),
+            client,
+            handle,
+            hooks,
+            review_count: 0,
+            total_review_time: Duration::ZERO,
+        })
     }
 
     /// Returns the URL at which the webhook listens.
-    pub(crate) fn address(&self) -> String {
+    pub(crate) fn webhook_url(&self) -> String {
         format!("https://{}", self.handle.addr())
     }
 
     /// Returns the number of reviews that were sent to the webhook.
-    pub(crate) fn reviews(&self) -> usize {
-        self.reviews
+    pub(crate) fn review_count(&self) -> usize {
+        self.review_count
     }
 
     /// Returns the total time that the webhook took to answer all reviews.
-    pub(crate) fn took(&self) -> Duration {
-        self.took
+    pub(crate) fn total_review_time(&self) -> Duration {
+        self.total_review_time
     }
 
     /// Stores an object without calling a webhook. Secrets are never stored.
-    pub(crate) fn keep(&self, object: Value) {
+    pub(crate) fn store_without_admission(&self, object: Value) {
         if object.get("kind").and_then(Value::as_str) != Some("Secret") {
             self.stored.put(Arc::new(object));
         }
     }
 
     /// Returns true if a webhook is registered for the kind of `object`.
-    pub(crate) fn asks_about(&self, object: &ObjectRef) -> bool {
-        self.hooks.are_for(object)
+    pub(crate) fn has_webhook_for_kind_of(&self, object: &ObjectRef) -> bool {
+        self.hooks.has_webhook_for_kind_of(object)
     }
 
     /// Applies a manifest as `kubectl apply` does: merges it over the stored object, calls the webhooks, and stores the
     /// result if it is admitted.
-    pub(crate) async fn apply(&mut self, manifest: &Value) -> Result<AppliedObject, SandboxError> {
+    pub(crate) async fn apply_through_webhooks(&mut self, manifest: &Value) -> Result<AppliedObject, SandboxError> {
         let object = ObjectRef::of(manifest);
         let found = self.stored.look(Lookup::Object(object.clone())).await.found();
         let old = found.and_then(|objects| objects.into_iter().next());
         let last = self.manifests.get(&object).unwrap_or(&Value::Null);
-        let received = old.as_ref().map_or_else(|| manifest.clone(), |old| apply_over(old, manifest, last));
+        let received =
+            old.as_ref().map_or_else(|| manifest.clone(), |old| merge_manifest_into_stored(old, manifest, last));
         let mut applied = AppliedObject {
             patched: received.clone(),
             object,
@@ -94,20 +103,20 @@ impl Cluster {
             warnings: Vec::new(),
             is_fixed: false,
             refusal: None,
-            kept_away: None,
+            skip_reason: None,
             notes: Vec::new(),
         };
-        let before = self.reviews;
-        if let Some(mutation) = self.call_webhook(Stage::Mutate, &mut applied).await?
+        let before = self.review_count;
+        if let Some(mutation) = self.call_webhook_if_matching(WebhookPhase::Mutate, &mut applied).await?
             && let Some(operations) = mutation.get("patch").and_then(Value::as_str)
         {
             let operations = STANDARD.decode(operations).ok().and_then(|json| serde_json::from_slice(&json).ok());
             let operations: json_patch::Patch = operations.ok_or(SandboxError::Answer("JSON patch"))?;
             json_patch::patch(&mut applied.patched, &operations)?;
         }
-        self.call_webhook(Stage::Validate, &mut applied).await?;
-        if self.reviews > before {
-            applied.kept_away = None;
+        self.call_webhook_if_matching(WebhookPhase::Validate, &mut applied).await?;
+        if self.review_count > before {
+            applied.skip_reason = None;
         }
         if applied.refusal.is_none() {
             self.stored.put(Arc::new(applied.patched.clone()));
@@ -118,39 +127,48 @@ impl Cluster {
 
     /// Calls the webhook of `phase` if its registration matches the object, and records the warnings and any denial in
     /// `applied`.
-    async fn call_webhook(&mut self, phase: Stage, applied: &mut AppliedObject) -> Result<Option<Value>, SandboxError> {
+    async fn call_webhook_if_matching(
+        &mut self,
+        phase: WebhookPhase,
+        applied: &mut AppliedObject,
+    ) -> Result<Option<Value>, SandboxError> {
         let (object, old) = (applied.object.clone(), applied.old.clone());
-        let request = Asking { object: &object, new: &applied.patched, old: old.as_deref() };
-        let (webhook, note) = match self.hooks.called(phase, &request) {
-            Called::Yes { webhook, note } => (webhook, note),
-            Called::KeptAway(reason) => {
-                applied.kept_away = applied.kept_away.take().or(Some(reason));
+        let request = WebhookRequest { object: &object, new: &applied.patched, old: old.as_deref() };
+        let (webhook, note) = match self.hooks.find_matching_webhook(phase, &request) {
+            WebhookMatch::Matched { webhook, note } => (webhook, note),
+            WebhookMatch::Skipped(reason) => {
+                applied.skip_reason = applied.skip_reason.take().or(Some(reason));
                 return Ok(None);
             }
-            Called::Never => return Ok(None),
+            WebhookMatch::NotRegistered => return Ok(None),
         };
         applied.notes.extend(note);
-        let answer = self.review(phase, &request).await?;
+        let answer = self.send_admission_review(phase, &request).await?;
         applied.warnings.extend(list_warnings(&answer));
         applied.is_fixed |= answer["auditAnnotations"].get(FIXED_RULES_ANNOTATION).is_some();
-        let refusal = denial_message(&answer).map(|message| Refusal { webhook, message });
+        let refusal = denial_message(&answer).map(|message| WebhookDenial { webhook, message });
         applied.refusal = applied.refusal.take().or(refusal);
         Ok(Some(answer))
     }
 
     /// Sends one `AdmissionReview` to the webhook, and returns its `response`.
-    async fn review(&mut self, phase: Stage, request: &Asking<'_>) -> Result<Value, SandboxError> {
-        let Asking { object, new, old } = request;
+    async fn send_admission_review(
+        &mut self,
+        phase: WebhookPhase,
+        request: &WebhookRequest<'_>,
+    ) -> Result<Value, SandboxError> {
+        let WebhookRequest { object, new, old } = request;
         let path = match phase {
-            Stage::Mutate => "/mutate",
-            Stage::Validate => "/validate",
+            WebhookPhase::Mutate => "/mutate",
+            WebhookPhase::Validate => "/validate",
         };
-        self.reviews += 1;
-        let uid = format!("00000000-0000-4000-8000-{:012}", self.reviews);
+        self.review_count += 1;
+        let uid = format!("00000000-0000-4000-8000-{:012}", self.review_count);
         let version = object.api_version.rsplit('/').next().unwrap_or_default();
         let group = object.group();
         let kind = json!({"group": group, "version": version, "kind": object.kind});
-        let resource = json!({"group": group, "version": version, "resource": resource(object).unwrap_or_default()});
+        let resource =
+            json!({"group": group, "version": version, "resource": plural_resource_name(object).unwrap_or_default()});
         let review = json!({
             "apiVersion": "admission.k8s.io/v1",
             "kind": "AdmissionReview",
@@ -169,8 +187,8 @@ impl Cluster {
             },
         });
         let began = Instant::now();
-        let mut answer = self.client.post(path, &review).await?;
-        self.took += began.elapsed();
+        let mut answer = self.client.post_admission_review(path, &review).await?;
+        self.total_review_time += began.elapsed();
         let response = answer.get_mut("response").map(Value::take).ok_or(SandboxError::Answer("response"))?;
         let has_same_uid = response.get("uid").and_then(Value::as_str) == Some(uid.as_str());
         if has_same_uid { Ok(response) } else { Err(SandboxError::Answer("uid of the review")) }
@@ -196,10 +214,10 @@ mod tests {
 
     #[tokio::test]
     async fn secrets_are_not_kept() {
-        let cluster = Cluster::start(Policies::profile("baseline").unwrap(), BTreeMap::new()).await.unwrap();
+        let cluster = SimulatedCluster::start(Policies::profile("baseline").unwrap(), BTreeMap::new()).await.unwrap();
         for kind in ["Secret", "PersistentVolumeClaim"] {
             let metadata = json!({"name": "cart", "namespace": "shop"});
-            cluster.keep(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata}));
+            cluster.store_without_admission(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata}));
             let found = cluster.stored.look(Lookup::Object(ObjectRef::new("v1", kind, "shop", "cart"))).await;
             assert_eq!(found.found().is_some(), kind != "Secret");
         }

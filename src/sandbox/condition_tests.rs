@@ -133,7 +133,7 @@ fn guarded_searches() -> [[String; 2]; 2] {
 }
 
 fn holds(condition: &CompiledCondition, object: &Value) -> bool {
-    condition.holds(&MatchVariables::new(object, None, &json!({}))).unwrap()
+    condition.evaluate(&MatchVariables::new(object, None, &json!({}))).unwrap()
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn the_guard_holds_whenever_the_search_does() {
     for expressions in guarded_searches() {
         let text = &expressions[1];
         let objects = (string_strategy(text), vec(container_strategy(text), 1..3), vec(container_strategy(text), 0..2));
-        let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
+        let [guard, search] = [0, 1].map(|index| CompiledCondition::compile_cel("term", &expressions[index]).unwrap());
         let config = Config { cases: 300, rng_seed: RngSeed::Fixed(7), failure_persistence: None, ..Config::default() };
         let law = TestRunner::new(config).run(&objects, |(label, containers, init)| {
             let object = workload(&label, &containers, &init);
@@ -159,7 +159,7 @@ fn largest_objects_that_the_guard_skips_are_within_the_limits_of_the_search() {
     let full = json!({"name": "web", "image": "w".repeat(256), "args": args, "env": env, "ports": ports});
     let largest = workload("web", &vec![full; 8], &vec![json!({"name": "init"}); 8]);
     for expressions in guarded_searches() {
-        let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
+        let [guard, search] = [0, 1].map(|index| CompiledCondition::compile_cel("term", &expressions[index]).unwrap());
         assert!(!holds(&guard, &largest) && !holds(&search, &largest));
         for at in ["containers", "initContainers", "containers/0/args", "containers/0/env", "containers/0/ports"] {
             let mut larger = largest.clone();

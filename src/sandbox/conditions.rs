@@ -26,35 +26,41 @@ pub(crate) struct MatchVariables {
 
 impl CompiledCondition {
     /// Compiles a match condition; `None` if `expression` is not valid CEL.
-    pub(crate) fn parse(name: &str, expression: &str) -> Option<Self> {
+    pub(crate) fn compile_cel(name: &str, expression: &str) -> Option<Self> {
         let program = ENV.compile(expression).ok()?;
         Some(Self { name: name.to_owned(), program })
     }
 
     /// Returns true if the condition is met, or an error if the condition can't be evaluated.
-    pub(crate) fn holds(&self, variables: &MatchVariables) -> Result<bool, EvalError> {
+    pub(crate) fn evaluate(&self, variables: &MatchVariables) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
-        context.add_function("sum", sum).map_err(|_| EvalError::Undeclared("sum".to_owned()))?;
+        context.add_function("sum", sum_integer_list).map_err(|_| EvalError::Undeclared("sum".to_owned()))?;
         for (name, value) in &variables.variables {
             context.add_variable_from_value(*name, value.clone());
         }
         match self.program.execute(&context) {
             Ok(cel::Value::Bool(holds)) => Ok(holds),
             Ok(_) => Err(EvalError::NotBool),
-            Err(error) => Err(describe_error(&error)),
+            Err(error) => Err(to_redacted_eval_error(&error)),
         }
     }
 }
 
 impl MatchVariables {
     pub(crate) fn new(object: &Value, old: Option<&Value>, request: &Value) -> Self {
-        let old = old.map_or(cel::Value::Null, to_cel);
-        Self { variables: [("object", to_cel(object)), ("oldObject", old), ("request", to_cel(request))] }
+        let old = old.map_or(cel::Value::Null, json_to_cel_value);
+        Self {
+            variables: [
+                ("object", json_to_cel_value(object)),
+                ("oldObject", old),
+                ("request", json_to_cel_value(request)),
+            ],
+        }
     }
 }
 
 /// Implements Kubernetes' CEL function `sum()` for lists of integers.
-fn sum(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
+fn sum_integer_list(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
     let cel::Value::List(items) = list else { return Err(ExecutionError::function_error("sum", "not a list")) };
     let mut total = 0_i64;
     for item in items.iter() {
@@ -65,7 +71,7 @@ fn sum(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
 }
 
 /// Converts JSON to a CEL value. Null fields are dropped, as the API server drops them when it reads an object.
-fn to_cel(json: &Value) -> cel::Value {
+fn json_to_cel_value(json: &Value) -> cel::Value {
     match json {
         Value::Null => cel::Value::Null,
         Value::Bool(bool) => cel::Value::Bool(*bool),
@@ -75,10 +81,10 @@ fn to_cel(json: &Value) -> cel::Value {
             (None, Some(number)) => cel::Value::UInt(number),
             (None, None) => cel::Value::Float(number.as_f64().unwrap_or(f64::NAN)),
         },
-        Value::Array(list) => cel::Value::List(Arc::new(list.iter().map(to_cel).collect())),
+        Value::Array(list) => cel::Value::List(Arc::new(list.iter().map(json_to_cel_value).collect())),
         Value::Object(map) => {
             let fields = map.iter().filter(|(_, value)| !value.is_null());
-            let fields = fields.map(|(key, value)| (Key::from(key.clone()), to_cel(value)));
+            let fields = fields.map(|(key, value)| (Key::from(key.clone()), json_to_cel_value(value)));
             cel::Value::Map(Map { map: Arc::new(fields.collect::<HashMap<_, _>>()) })
         }
     }
@@ -86,7 +92,7 @@ fn to_cel(json: &Value) -> cel::Value {
 
 /// Converts an interpreter error to Plimsoll's own error, because the interpreter's message may quote values of the
 /// object.
-fn describe_error(error: &ExecutionError) -> EvalError {
+fn to_redacted_eval_error(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::MissingField(field.to_string()),
         ExecutionError::UndeclaredReference(name) => EvalError::Undeclared(name.to_string()),
@@ -103,7 +109,7 @@ mod tests {
     #[track_caller]
     fn holds(expression: &str, object: &Value) -> Result<bool, EvalError> {
         let subject = MatchVariables::new(object, None, &json!({"operation": "CREATE"}));
-        CompiledCondition::parse("some", expression).expect("it is CEL").holds(&subject)
+        CompiledCondition::compile_cel("some", expression).expect("it is CEL").evaluate(&subject)
     }
 
     /// Checks the CEL features that the shipped conditions use against the results that CEL's specification gives.

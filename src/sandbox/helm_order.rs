@@ -6,7 +6,7 @@ use crate::kubernetes::ObjectRef;
 
 /// The order in which Helm installs kinds; any other kind comes last. Kinds without a webhook are listed too, because
 /// an object is judged against the objects that were applied before it.
-const HELM: [&str; 35] = [
+const HELM_INSTALL_ORDER: [&str; 35] = [
     "PriorityClass",
     "Namespace",
     "NetworkPolicy",
@@ -59,12 +59,12 @@ const CLUSTER_SCOPED: [&str; 10] = [
 ];
 
 /// Returns the position of `kind` in Helm's install order.
-pub(crate) fn rank(kind: &str) -> usize {
-    HELM.iter().position(|other| *other == kind).unwrap_or(HELM.len())
+pub(crate) fn helm_install_rank(kind: &str) -> usize {
+    HELM_INSTALL_ORDER.iter().position(|other| *other == kind).unwrap_or(HELM_INSTALL_ORDER.len())
 }
 
 /// Formats an object's name as kubectl prints it, such as `statefulset.apps/cart`.
-pub(crate) fn kubectl_name(object: &ObjectRef) -> String {
+pub(crate) fn format_kubectl_object_name(object: &ObjectRef) -> String {
     let kind = object.kind.to_lowercase();
     let group = object.group();
     if group.is_empty() { format!("{kind}/{}", object.name) } else { format!("{kind}.{group}/{}", object.name) }
@@ -90,7 +90,7 @@ mod tests {
     fn installs_referenced_kinds_before_workloads() {
         let order = ["NetworkPolicy", "PodDisruptionBudget", "Secret", "ConfigMap", "PersistentVolumeClaim", "Service"];
         let rest = ["DaemonSet", "Deployment", "StatefulSet", "Job", "CronJob", "ServiceMonitor"];
-        let ranks: Vec<usize> = order.iter().chain(&rest).map(|kind| rank(kind)).collect();
+        let ranks: Vec<usize> = order.iter().chain(&rest).map(|kind| helm_install_rank(kind)).collect();
         assert!(ranks.is_sorted(), "{ranks:?}");
     }
 

@@ -5,29 +5,34 @@ use serde_json::Value;
 /// Merges `manifest` into `stored`, as `kubectl apply` and a Helm upgrade do. Fields in `manifest` are set, fields that
 /// only `last_applied` has are removed, and all other fields are kept. Lists whose items have names are merged by name;
 /// any other list is replaced.
-pub(crate) fn apply_over(stored: &Value, manifest: &Value, last_applied: &Value) -> Value {
+pub(crate) fn merge_manifest_into_stored(stored: &Value, manifest: &Value, last_applied: &Value) -> Value {
     match (stored, manifest) {
         (Value::Object(stored), Value::Object(manifest)) => {
             let mut merged = stored.clone();
             merged.retain(|key, _| manifest.contains_key(key) || last_applied.get(key).is_none());
             for (key, value) in manifest {
                 let last_applied = last_applied.get(key).unwrap_or(&Value::Null);
-                let value =
-                    stored.get(key).map_or_else(|| value.clone(), |before| apply_over(before, value, last_applied));
+                let value = stored
+                    .get(key)
+                    .map_or_else(|| value.clone(), |before| merge_manifest_into_stored(before, value, last_applied));
                 merged.insert(key.clone(), value);
             }
             Value::Object(merged)
         }
-        (Value::Array(stored), Value::Array(manifest)) if are_named(manifest) => {
+        (Value::Array(stored), Value::Array(manifest)) if all_items_have_merge_key(manifest) => {
             let last_applied: &[Value] = last_applied.as_array().map_or(&[], Vec::as_slice);
             let mut merged = Vec::new();
             for item in manifest {
-                let named = find_named(last_applied, item).unwrap_or(&Value::Null);
-                let before = find_named(stored, item);
-                merged.push(before.map_or_else(|| item.clone(), |before| apply_over(before, item, named)));
+                let named = find_item_with_same_merge_key(last_applied, item).unwrap_or(&Value::Null);
+                let before = find_item_with_same_merge_key(stored, item);
+                merged.push(
+                    before.map_or_else(|| item.clone(), |before| merge_manifest_into_stored(before, item, named)),
+                );
             }
-            let not_in_manifest = stored.iter().filter(|item| find_named(manifest, item).is_none());
-            merged.extend(not_in_manifest.filter(|item| find_named(last_applied, item).is_none()).cloned());
+            let not_in_manifest = stored.iter().filter(|item| find_item_with_same_merge_key(manifest, item).is_none());
+            merged.extend(
+                not_in_manifest.filter(|item| find_item_with_same_merge_key(last_applied, item).is_none()).cloned(),
+            );
             Value::Array(merged)
         }
         _ => manifest.clone(),
@@ -35,16 +40,16 @@ pub(crate) fn apply_over(stored: &Value, manifest: &Value, last_applied: &Value)
 }
 
 /// Returns the item of `list` that has the same merge key as `wanted`.
-fn find_named<'a>(list: &'a [Value], wanted: &Value) -> Option<&'a Value> {
-    list.iter().find(|item| read_name(item) == read_name(wanted))
+fn find_item_with_same_merge_key<'a>(list: &'a [Value], wanted: &Value) -> Option<&'a Value> {
+    list.iter().find(|item| read_merge_key(item) == read_merge_key(wanted))
 }
 
-fn are_named(list: &[Value]) -> bool {
-    !list.is_empty() && list.iter().all(|item| read_name(item).is_some())
+fn all_items_have_merge_key(list: &[Value]) -> bool {
+    !list.is_empty() && list.iter().all(|item| read_merge_key(item).is_some())
 }
 
 /// Returns the key by which a list item is merged: `mountPath` for a volume mount, and otherwise `name`.
-fn read_name(item: &Value) -> Option<&str> {
+fn read_merge_key(item: &Value) -> Option<&str> {
     item.get("mountPath").or_else(|| item.get("name")).and_then(Value::as_str)
 }
 
@@ -71,7 +76,7 @@ mod tests {
             "containers": [{"name": "redis", "args": ["a"], "memory": "1Gi"}, {"name": "extra"}],
             "replicas": 3,
         });
-        assert_eq!(apply_over(&stored, &manifest, &last), expected);
-        assert_eq!(apply_over(&expected, &manifest, &manifest), expected);
+        assert_eq!(merge_manifest_into_stored(&stored, &manifest, &last), expected);
+        assert_eq!(merge_manifest_into_stored(&expected, &manifest, &manifest), expected);
     }
 }

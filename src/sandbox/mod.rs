@@ -12,5 +12,5 @@ mod merge;
 mod registrations;
 
 pub(crate) use self::applied::AppliedObject;
-pub(crate) use self::cluster::Cluster;
+pub(crate) use self::cluster::SimulatedCluster;
 pub(crate) use self::error::SandboxError;

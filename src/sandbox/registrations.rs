@@ -11,28 +11,28 @@ use super::conditions::{CompiledCondition, MatchVariables};
 use super::error::SandboxError;
 use crate::cel::EvalError;
 use crate::kubernetes::{Kind, ObjectRef, SelectorOperator};
-use crate::manifests::{Document, Manifests};
+use crate::manifests::{ManifestDocument, Manifests};
 use crate::policy::Labels;
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 
 /// The two phases in which the API server calls webhooks before it stores an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum WebhookPhase {
     Mutate,
     Validate,
 }
 
 /// All mutating and validating webhooks that Plimsoll registers.
-pub(crate) struct Hooks {
-    mutating: &'static [Hook],
-    validating: &'static [Hook],
+pub(crate) struct RegisteredWebhooks {
+    mutating: &'static [RegisteredWebhook],
+    validating: &'static [RegisteredWebhook],
     /// The labels of the namespaces among the manifests.
     namespaces: BTreeMap<String, Labels>,
 }
 
 /// One webhook of a webhook configuration, with its compiled match conditions.
-struct Hook {
+struct RegisteredWebhook {
     registration: Registration,
     conditions: Vec<CompiledCondition>,
 }
@@ -41,9 +41,9 @@ struct Hook {
 #[serde(rename_all = "camelCase")]
 struct Registration {
     name: String,
-    rules: Vec<Rule>,
+    rules: Vec<WebhookRule>,
     #[serde(default)]
-    namespace_selector: Selector,
+    namespace_selector: NamespaceSelector,
     #[serde(default)]
     match_conditions: Vec<MatchCondition>,
     failure_policy: String,
@@ -51,7 +51,7 @@ struct Registration {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Rule {
+struct WebhookRule {
     api_groups: Vec<String>,
     api_versions: Vec<String>,
     resources: Vec<String>,
@@ -62,7 +62,7 @@ struct Rule {
 /// ignored.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
-struct Selector {
+struct NamespaceSelector {
     match_expressions: Vec<Requirement>,
 }
 
@@ -81,7 +81,7 @@ struct MatchCondition {
 }
 
 /// The parts of a create or update request that decide which webhook is called.
-pub(crate) struct Asking<'a> {
+pub(crate) struct WebhookRequest<'a> {
     pub(crate) object: &'a ObjectRef,
     pub(crate) new: &'a Value,
     pub(crate) old: Option<&'a Value>,
@@ -89,29 +89,30 @@ pub(crate) struct Asking<'a> {
 
 /// The result of matching a request against the registered webhooks.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Called {
+pub(crate) enum WebhookMatch {
     /// The named webhook is called. `note` describes a match condition that could not be evaluated.
-    Yes { webhook: String, note: Option<String> },
+    Matched { webhook: String, note: Option<String> },
     /// A webhook is registered for the kind, but a selector or match condition excludes the object. The string is the
     /// reason.
-    KeptAway(String),
+    Skipped(String),
     /// No webhook is registered for this kind and operation.
-    Never,
+    NotRegistered,
 }
 
 /// Returns the plural resource name of the object's kind, such as `statefulsets`; `None` for an unknown kind.
-pub(crate) fn resource(object: &ObjectRef) -> Option<&'static str> {
+pub(crate) fn plural_resource_name(object: &ObjectRef) -> Option<&'static str> {
     Kind::of(object).map(|kind| kind.plural)
 }
 
-impl Hooks {
+impl RegisteredWebhooks {
     /// Loads the webhooks that Plimsoll ships, for a cluster with these namespaces.
-    pub(crate) fn shipped(namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
+    pub(crate) fn from_shipped_manifest(namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
         // The webhooks are cached: `try` starts a cluster for each rendering, and compiling the conditions is most of
         // that cost.
-        static SHIPPED: LazyLock<[Option<Vec<Hook>>; 2]> = LazyLock::new(|| {
+        static SHIPPED: LazyLock<[Option<Vec<RegisteredWebhook>>; 2]> = LazyLock::new(|| {
             let documents = Manifests::parse("webhooks.yaml", MANIFEST).documents;
-            ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"].map(|kind| read_hooks(&documents, kind))
+            ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]
+                .map(|kind| read_webhooks_of_configuration_kind(&documents, kind))
         });
         let [Some(mutating), Some(validating)] = &*SHIPPED else {
             return Err(SandboxError::NotLoaded("the registration of the webhooks"));
@@ -120,79 +121,89 @@ impl Hooks {
     }
 
     /// Returns true if any webhook is registered for the kind of `object`.
-    pub(crate) fn are_for(&self, object: &ObjectRef) -> bool {
+    pub(crate) fn has_webhook_for_kind_of(&self, object: &ObjectRef) -> bool {
         let mut rules = self.mutating.iter().chain(self.validating).flat_map(|hook| &hook.registration.rules);
-        rules.any(|rule| rule.names(object))
+        rules.any(|rule| rule.matches_kind_of(object))
     }
 
     /// Returns the first webhook that matches `request`, or else the reason why the first webhook for its kind is
     /// skipped.
-    pub(crate) fn called(&self, phase: Stage, request: &Asking) -> Called {
+    pub(crate) fn find_matching_webhook(&self, phase: WebhookPhase, request: &WebhookRequest) -> WebhookMatch {
         let hooks = match phase {
-            Stage::Mutate => self.mutating,
-            Stage::Validate => self.validating,
+            WebhookPhase::Mutate => self.mutating,
+            WebhookPhase::Validate => self.validating,
         };
         let operation = if request.old.is_some() { "UPDATE" } else { "CREATE" };
         let mut first_skipped = None;
         for hook in hooks {
             let mut rules = hook.registration.rules.iter();
-            if rules.any(|rule| rule.names(request.object) && lists(&rule.operations, operation)) {
-                match hook.called(request, operation, &self.namespaces) {
-                    called @ Called::Yes { .. } => return called,
+            if rules.any(|rule| {
+                rule.matches_kind_of(request.object) && contains_value_or_wildcard(&rule.operations, operation)
+            }) {
+                match hook.match_request(request, operation, &self.namespaces) {
+                    called @ WebhookMatch::Matched { .. } => return called,
                     other => first_skipped = first_skipped.or(Some(other)),
                 }
             }
         }
-        first_skipped.unwrap_or(Called::Never)
+        first_skipped.unwrap_or(WebhookMatch::NotRegistered)
     }
 }
 
 /// Reads the webhooks of the configuration object of `kind`; `None` if it is missing or invalid.
-fn read_hooks(documents: &[Document], kind: &str) -> Option<Vec<Hook>> {
+fn read_webhooks_of_configuration_kind(documents: &[ManifestDocument], kind: &str) -> Option<Vec<RegisteredWebhook>> {
     let configuration = documents
         .iter()
-        .find(|document| document.value().get("kind").is_some_and(|document_kind| document_kind == kind))?;
-    let hooks = configuration.value().get("webhooks")?.clone();
+        .find(|document| document.load_object().get("kind").is_some_and(|document_kind| document_kind == kind))?;
+    let hooks = configuration.load_object().get("webhooks")?.clone();
     let registrations: Vec<Registration> = serde_json::from_value(hooks).ok()?;
-    registrations.into_iter().map(Hook::parse).collect()
+    registrations.into_iter().map(RegisteredWebhook::from_registration).collect()
 }
 
-impl Hook {
-    fn parse(registration: Registration) -> Option<Self> {
+impl RegisteredWebhook {
+    fn from_registration(registration: Registration) -> Option<Self> {
         let conditions = registration.match_conditions.iter();
-        let conditions = conditions.map(|condition| CompiledCondition::parse(&condition.name, &condition.expression));
+        let conditions =
+            conditions.map(|condition| CompiledCondition::compile_cel(&condition.name, &condition.expression));
         Some(Self { conditions: conditions.collect::<Option<_>>()?, registration })
     }
 
-    fn called(&self, webhook_request: &Asking, operation: &str, namespaces: &BTreeMap<String, Labels>) -> Called {
+    fn match_request(
+        &self,
+        webhook_request: &WebhookRequest,
+        operation: &str,
+        namespaces: &BTreeMap<String, Labels>,
+    ) -> WebhookMatch {
         let namespace = &webhook_request.object.namespace;
         if !namespace.is_empty() {
-            let unknown = crate::manifests::with_name_label(namespace, Labels::new());
+            let unknown = crate::manifests::add_namespace_name_label(namespace, Labels::new());
             let labels = namespaces.get(namespace).unwrap_or(&unknown);
             let mut requirements = self.registration.namespace_selector.match_expressions.iter();
             if let Some(requirement) = requirements.find(|requirement| !requirement.is_met(labels)) {
-                return Called::KeptAway(requirement.reason(namespace, labels));
+                return WebhookMatch::Skipped(requirement.explain_namespace_exclusion(namespace, labels));
             }
         }
         let request = json!({
             "operation": operation, "name": webhook_request.object.name, "namespace": namespace, "dryRun": false,
             "kind": {"group": webhook_request.object.group(), "kind": webhook_request.object.kind},
-            "resource": {"group": webhook_request.object.group(), "resource": resource(webhook_request.object)},
+            "resource": {"group": webhook_request.object.group(), "resource": plural_resource_name(webhook_request.object)},
         });
         let variables = MatchVariables::new(webhook_request.new, webhook_request.old, &request);
         let mut note = None;
         // A false condition skips the webhook, even if another condition fails to evaluate.
         for condition in &self.conditions {
-            match condition.holds(&variables) {
+            match condition.evaluate(&variables) {
                 Ok(true) => {}
-                Ok(false) => return Called::KeptAway(format!("the match condition {} does not hold", condition.name)),
-                Err(error) => note = note.or_else(|| Some(self.note(condition, &error))),
+                Ok(false) => {
+                    return WebhookMatch::Skipped(format!("the match condition {} does not hold", condition.name));
+                }
+                Err(error) => note = note.or_else(|| Some(self.describe_condition_error(condition, &error))),
             }
         }
-        Called::Yes { webhook: self.registration.name.clone(), note }
+        WebhookMatch::Matched { webhook: self.registration.name.clone(), note }
     }
 
-    fn note(&self, condition: &CompiledCondition, error: &EvalError) -> String {
+    fn describe_condition_error(&self, condition: &CompiledCondition, error: &EvalError) -> String {
         let Registration { name, failure_policy, .. } = &self.registration;
         let consequence = if failure_policy == "Fail" { "refuse the object" } else { "leave the webhook out" };
         let condition = &condition.name;
@@ -203,18 +214,19 @@ impl Hook {
     }
 }
 
-impl Rule {
+impl WebhookRule {
     /// Returns true if the rule covers the kind of `object`, for any operation.
-    fn names(&self, object: &ObjectRef) -> bool {
+    fn matches_kind_of(&self, object: &ObjectRef) -> bool {
         let version = object.api_version.rsplit('/').next().unwrap_or_default();
-        lists(&self.api_groups, object.group())
-            && lists(&self.api_versions, version)
-            && resource(object).is_some_and(|resource| lists(&self.resources, resource))
+        contains_value_or_wildcard(&self.api_groups, object.group())
+            && contains_value_or_wildcard(&self.api_versions, version)
+            && plural_resource_name(object)
+                .is_some_and(|resource| contains_value_or_wildcard(&self.resources, resource))
     }
 }
 
 /// Returns true if `list` contains `wanted` or the wildcard `*`.
-fn lists(list: &[String], wanted: &str) -> bool {
+fn contains_value_or_wildcard(list: &[String], wanted: &str) -> bool {
     list.iter().any(|entry| entry == wanted || entry == "*")
 }
 
@@ -224,7 +236,7 @@ impl Requirement {
     }
 
     /// Explains why this requirement of the `namespaceSelector` excludes `namespace`.
-    fn reason(&self, namespace: &str, labels: &Labels) -> String {
+    fn explain_namespace_exclusion(&self, namespace: &str, labels: &Labels) -> String {
         match labels.get(&self.key) {
             Some(value) if value == namespace => format!("namespace {namespace} is left out by its name"),
             Some(value) => format!("namespace {namespace} is labelled {}: {value}", self.key),
@@ -238,11 +250,11 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn called(stage: Stage, object: &Value, old: bool, labels: &[(&str, &str)]) -> Called {
+    fn called(stage: WebhookPhase, object: &Value, old: bool, labels: &[(&str, &str)]) -> WebhookMatch {
         let labels = labels.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-        let hooks = Hooks::shipped(BTreeMap::from([("shop".to_owned(), labels)])).unwrap();
+        let hooks = RegisteredWebhooks::from_shipped_manifest(BTreeMap::from([("shop".to_owned(), labels)])).unwrap();
         let name = ObjectRef::of(object);
-        hooks.called(stage, &Asking { object: &name, new: object, old: old.then_some(object) })
+        hooks.find_matching_webhook(stage, &WebhookRequest { object: &name, new: object, old: old.then_some(object) })
     }
 
     fn object(kind: &str, name: &str) -> Value {
@@ -254,8 +266,8 @@ mod tests {
         json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "shop"}, "spec": spec})
     }
 
-    fn matched(webhook: &str) -> Called {
-        Called::Yes { webhook: webhook.to_owned(), note: None }
+    fn matched(webhook: &str) -> WebhookMatch {
+        WebhookMatch::Matched { webhook: webhook.to_owned(), note: None }
     }
 
     #[test]
@@ -268,13 +280,17 @@ mod tests {
             ("Pod", "pods"),
         ] {
             let of = |stage| called(stage, &object(kind, "redis"), false, &[]);
-            assert_eq!(of(Stage::Mutate), matched(&format!("{hook}.mutate.plimsoll.dev")), "{kind}");
-            assert_eq!(of(Stage::Validate), matched(&format!("{hook}.validate.plimsoll.dev")), "{kind}");
+            assert_eq!(of(WebhookPhase::Mutate), matched(&format!("{hook}.mutate.plimsoll.dev")), "{kind}");
+            assert_eq!(of(WebhookPhase::Validate), matched(&format!("{hook}.validate.plimsoll.dev")), "{kind}");
         }
         let update = |stage| called(stage, &object("Service", "redis"), true, &[]);
-        assert_eq!(update(Stage::Mutate), Called::Never, "a Service is fixed when it is made, and never later");
-        assert_eq!(update(Stage::Validate), matched("services.validate.plimsoll.dev"));
-        assert_eq!(called(Stage::Validate, &object("Secret", "redis"), false, &[]), Called::Never);
+        assert_eq!(
+            update(WebhookPhase::Mutate),
+            WebhookMatch::NotRegistered,
+            "a Service is fixed when it is made, and never later"
+        );
+        assert_eq!(update(WebhookPhase::Validate), matched("services.validate.plimsoll.dev"));
+        assert_eq!(called(WebhookPhase::Validate, &object("Secret", "redis"), false, &[]), WebhookMatch::NotRegistered);
     }
 
     #[test]
@@ -284,12 +300,15 @@ mod tests {
             resource["apiVersion"] = kind.api_version.into();
             if kind.name == "Dragonfly" {
                 resource["spec"] = serde_json::json!({});
-                assert_eq!(called(Stage::Mutate, &resource, false, &[]), Called::Never);
-                assert_eq!(called(Stage::Validate, &resource, false, &[]), matched("dragonfly.validate.plimsoll.dev"));
+                assert_eq!(called(WebhookPhase::Mutate, &resource, false, &[]), WebhookMatch::NotRegistered);
+                assert_eq!(
+                    called(WebhookPhase::Validate, &resource, false, &[]),
+                    matched("dragonfly.validate.plimsoll.dev")
+                );
                 continue;
             }
             for (is_unchanged, open) in [(false, ""), (true, "-open")] {
-                for (stage, verb) in [(Stage::Mutate, "mutate"), (Stage::Validate, "validate")] {
+                for (stage, verb) in [(WebhookPhase::Mutate, "mutate"), (WebhookPhase::Validate, "validate")] {
                     let webhook = format!("resources.{verb}{open}.plimsoll.dev");
                     assert_eq!(called(stage, &resource, is_unchanged, &[]), matched(&webhook));
                 }
@@ -302,31 +321,34 @@ mod tests {
         let mut workload = object("Deployment", "cache");
         workload["apiVersion"] = "apps/v1".into();
         workload["spec"]["template"]["spec"]["containers"][0]["image"] = "ghcr.io/dragonflydb/dragonfly:v1.40.1".into();
-        assert!(matches!(called(Stage::Mutate, &workload, false, &[]), Called::KeptAway(_)));
-        assert_eq!(called(Stage::Validate, &workload, false, &[]), matched("workloads.validate-open.plimsoll.dev"));
+        assert!(matches!(called(WebhookPhase::Mutate, &workload, false, &[]), WebhookMatch::Skipped(_)));
+        assert_eq!(
+            called(WebhookPhase::Validate, &workload, false, &[]),
+            matched("workloads.validate-open.plimsoll.dev")
+        );
     }
 
     #[test]
     fn skips_objects_that_cannot_be_redis_or_are_being_deleted() {
-        let away = Called::KeptAway("the match condition may-be-redis does not hold".to_owned());
+        let away = WebhookMatch::Skipped("the match condition may-be-redis does not hold".to_owned());
         for kind in ["StatefulSet", "ConfigMap", "Service", "Pod"] {
-            for stage in [Stage::Mutate, Stage::Validate] {
+            for stage in [WebhookPhase::Mutate, WebhookPhase::Validate] {
                 assert_eq!(called(stage, &object(kind, "web"), false, &[]), away, "{kind}");
             }
         }
         let mut going = object("StatefulSet", "redis");
         going["metadata"]["deletionTimestamp"] = "2026-11-25T12:00:00Z".into();
-        let away = Called::KeptAway("the match condition not-being-deleted does not hold".to_owned());
-        assert_eq!(called(Stage::Validate, &going, true, &[]), away);
+        let away = WebhookMatch::Skipped("the match condition not-being-deleted does not hold".to_owned());
+        assert_eq!(called(WebhookPhase::Validate, &going, true, &[]), away);
     }
 
     #[test]
     fn mutates_a_new_pod_with_a_plan_regardless_of_its_image() {
         let mut pod = object("Pod", "web");
         pod["metadata"]["annotations"] = json!({"plimsoll.dev/plan": "{}"});
-        assert_eq!(called(Stage::Mutate, &pod, false, &[]), matched("pods.mutate.plimsoll.dev"));
-        assert!(matches!(called(Stage::Mutate, &pod, true, &[]), Called::KeptAway(_)));
-        assert!(matches!(called(Stage::Validate, &pod, false, &[]), Called::KeptAway(_)));
+        assert_eq!(called(WebhookPhase::Mutate, &pod, false, &[]), matched("pods.mutate.plimsoll.dev"));
+        assert!(matches!(called(WebhookPhase::Mutate, &pod, true, &[]), WebhookMatch::Skipped(_)));
+        assert!(matches!(called(WebhookPhase::Validate, &pod, false, &[]), WebhookMatch::Skipped(_)));
     }
 
     #[test]
@@ -336,7 +358,7 @@ mod tests {
         for (text, is_asked) in [("http { server { listen 80; } }", false), ("port 6379", true)] {
             map["data"] = json!({"default.conf": text});
             assert_eq!(
-                called(Stage::Validate, &map, false, &[]) == matched("configmaps.validate.plimsoll.dev"),
+                called(WebhookPhase::Validate, &map, false, &[]) == matched("configmaps.validate.plimsoll.dev"),
                 is_asked
             );
         }
@@ -351,13 +373,16 @@ mod tests {
                 let mut object = object(kind, "web");
                 object.pointer_mut(at).unwrap()["args"] = many.clone();
                 let is_read = at.contains("template") == (kind != "Pod");
-                let is_called = matches!(called(Stage::Validate, &object, false, &[]), Called::Yes { note: None, .. });
+                let is_called = matches!(
+                    called(WebhookPhase::Validate, &object, false, &[]),
+                    WebhookMatch::Matched { note: None, .. }
+                );
                 assert_eq!(is_called, is_read, "{kind} {at}");
             }
         }
         let mut map = object("ConfigMap", "web");
         map["data"] = (0..1001).map(|key| (format!("k{key}"), json!(""))).collect::<serde_json::Map<_, _>>().into();
-        assert_eq!(called(Stage::Mutate, &map, false, &[]), matched("configmaps.mutate.plimsoll.dev"));
+        assert_eq!(called(WebhookPhase::Mutate, &map, false, &[]), matched("configmaps.mutate.plimsoll.dev"));
     }
 
     #[test]
@@ -365,35 +390,36 @@ mod tests {
         let mut pod = object("Pod", "web");
         for (words, is_asked) in [(["sh", "exec redis-server"], true), (["redis-cli", "ping"], false)] {
             pod["spec"]["containers"][0]["command"] = json!(words);
-            let is_called = matches!(called(Stage::Validate, &pod, false, &[]), Called::Yes { .. });
+            let is_called = matches!(called(WebhookPhase::Validate, &pod, false, &[]), WebhookMatch::Matched { .. });
             assert_eq!(is_called, is_asked, "{words:?}");
         }
         let mut set = object("ReplicaSet", "web");
         let words = [format!("{} /conf/redis.conf", "x".repeat(2000))];
         set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(words);
-        assert_eq!(called(Stage::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
+        assert_eq!(called(WebhookPhase::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
         set["metadata"]["ownerReferences"] = json!([{"apiVersion": "v1", "kind": "ConfigMap", "controller": true}]);
-        assert_eq!(called(Stage::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
+        assert_eq!(called(WebhookPhase::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
         set["metadata"]["ownerReferences"] = json!([{"kind": "Deployment", "name": "web", "controller": true}]);
-        let away = Called::KeptAway("the match condition belongs-to-nobody does not hold".to_owned());
-        assert_eq!(called(Stage::Validate, &set, false, &[]), away);
+        let away = WebhookMatch::Skipped("the match condition belongs-to-nobody does not hold".to_owned());
+        assert_eq!(called(WebhookPhase::Validate, &set, false, &[]), away);
     }
 
     #[test]
     fn skips_excluded_namespaces() {
-        let off = called(Stage::Validate, &object("StatefulSet", "redis"), false, &[("plimsoll.dev/mode", "off")]);
-        assert_eq!(off, Called::KeptAway("namespace shop is labelled plimsoll.dev/mode: off".to_owned()));
+        let off =
+            called(WebhookPhase::Validate, &object("StatefulSet", "redis"), false, &[("plimsoll.dev/mode", "off")]);
+        assert_eq!(off, WebhookMatch::Skipped("namespace shop is labelled plimsoll.dev/mode: off".to_owned()));
         let mut system = object("StatefulSet", "redis");
         system["metadata"]["namespace"] = "kube-system".into();
-        let away = Called::KeptAway("namespace kube-system is left out by its name".to_owned());
-        assert_eq!(called(Stage::Validate, &system, false, &[]), away);
+        let away = WebhookMatch::Skipped("namespace kube-system is left out by its name".to_owned());
+        assert_eq!(called(WebhookPhase::Validate, &system, false, &[]), away);
     }
 
     #[test]
     fn a_condition_that_fails_is_reported() {
         let mut broken = object("StatefulSet", "redis");
         broken["spec"] = json!({"template": {}});
-        let Called::Yes { note: Some(note), .. } = called(Stage::Validate, &broken, false, &[]) else {
+        let WebhookMatch::Matched { note: Some(note), .. } = called(WebhookPhase::Validate, &broken, false, &[]) else {
             panic!("no note")
         };
         assert!(

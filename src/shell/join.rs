@@ -1,12 +1,12 @@
 //! Merges the values that a string has on two execution paths into one partly unknown string that covers both.
 
-use super::text::{Piece, Shape, Text, Unknown};
+use super::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 use crate::needs::Needs;
 
-impl Shape {
+impl TextShape {
     /// Classifies a known string by its characters: a plain word, a field without white space, a line, or any text.
-    pub(crate) fn of(known: &str) -> Self {
-        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_word_byte) {
+    pub(crate) fn from_known_text(known: &str) -> Self {
+        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_plain_word_byte) {
             Self::Word
         } else if known.contains(['\n', '\\']) {
             Self::Any
@@ -18,57 +18,57 @@ impl Shape {
     }
 }
 
-fn is_word_byte(byte: u8) -> bool {
+fn is_plain_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte)
 }
 
 /// A partly unknown line, split into its known first words, the partly unknown value, and its known last words.
-struct SplitLine<'a> {
+struct LineAroundUnknown<'a> {
     start: &'a str,
-    value: Text,
+    value: PartialText,
     end: &'a str,
 }
 
-impl Text {
+impl PartialText {
     /// Returns the narrowest shape (such as a word or a single line) that the whole text certainly has.
-    pub(crate) fn shape(&self) -> Shape {
+    pub(crate) fn overall_shape(&self) -> TextShape {
         let mut shape = None;
         for piece in self.pieces() {
-            if shape == Some(Shape::Ended) {
+            if shape == Some(TextShape::Ended) {
                 match piece {
-                    Piece::Known(known) if known.bytes().all(|byte| byte == b'\n') => continue,
-                    Piece::Known(_) | Piece::Unknown(_) => return Shape::Any,
+                    TextPiece::Known(known) if known.bytes().all(|byte| byte == b'\n') => continue,
+                    TextPiece::Known(_) | TextPiece::Unknown(_) => return TextShape::Any,
                 }
             }
             let piece_shape = match piece {
-                Piece::Known(known) => Shape::of(known),
-                Piece::Unknown(unknown) => unknown.shape,
+                TextPiece::Known(known) => TextShape::from_known_text(known),
+                TextPiece::Unknown(unknown) => unknown.shape,
             };
-            shape = Some(shape.map_or(piece_shape, |shape: Shape| shape.max(piece_shape)));
+            shape = Some(shape.map_or(piece_shape, |shape: TextShape| shape.max(piece_shape)));
         }
-        shape.unwrap_or(Shape::Field)
+        shape.unwrap_or(TextShape::Field)
     }
 
     /// Applies the knowledge that the whole text has `shape`: a partly unknown text with a wider shape is replaced by
     /// one unknown piece of `shape`.
-    pub(crate) fn within(self, shape: Shape) -> Self {
-        match self.unknown() {
-            Some(unknown) if self.shape() > shape => Unknown::new(shape, unknown.needs.clone()).into(),
+    pub(crate) fn narrow_to_shape(self, shape: TextShape) -> Self {
+        match self.first_unknown_piece() {
+            Some(unknown) if self.overall_shape() > shape => UnknownPiece::new(shape, unknown.needs.clone()).into(),
             _ => self,
         }
     }
 
     /// Merges two texts that differ only in their unknown pieces; `None` if they differ in any other way.
-    pub(crate) fn join_unknown(&self, other: &Self) -> Option<Self> {
+    pub(crate) fn merge_if_known_pieces_match(&self, other: &Self) -> Option<Self> {
         let mut joined = Self::default();
         if self.pieces().len() != other.pieces().len() {
             return None;
         }
         for pair in self.pieces().iter().zip(other.pieces()) {
             match pair {
-                (Piece::Known(first), Piece::Known(second)) if first == second => joined.push_str(first),
-                (Piece::Unknown(first), Piece::Unknown(second)) => {
-                    joined.push(&Unknown::new(first.shape.max(second.shape), first.needs.clone()).into());
+                (TextPiece::Known(first), TextPiece::Known(second)) if first == second => joined.push_str(first),
+                (TextPiece::Unknown(first), TextPiece::Unknown(second)) => {
+                    joined.push_text(&UnknownPiece::new(first.shape.max(second.shape), first.needs.clone()).into());
                 }
                 _ => return None,
             }
@@ -79,20 +79,20 @@ impl Text {
     /// Merges two lines that differ only from their first unknown piece to their last, such as `monitor m $HOST.svc
     /// 6379` and `monitor m $MASTER 6379`. Returns `None` if they differ elsewhere, or do not begin with a whole known
     /// word.
-    pub(crate) fn join_values(&self, other: &Self) -> Option<Self> {
-        let (first, second) = (self.split_value()?, other.split_value()?);
-        let shape = first.value.shape().max(second.value.shape());
-        if first.start != second.start || first.end != second.end || shape.may_break() {
+    pub(crate) fn merge_lines_differing_in_unknown_value(&self, other: &Self) -> Option<Self> {
+        let (first, second) = (self.split_around_unknown_value()?, other.split_around_unknown_value()?);
+        let shape = first.value.overall_shape().max(second.value.overall_shape());
+        if first.start != second.start || first.end != second.end || shape.may_contain_line_break() {
             return None;
         }
         let mut joined = Self::from(first.start);
-        joined.push(&Unknown::new(shape, first.value.needs()).into());
+        joined.push_text(&UnknownPiece::new(shape, first.value.missing_input()).into());
         joined.push_str(first.end);
         Some(joined)
     }
 
-    fn split_value(&self) -> Option<SplitLine<'_>> {
-        let [Piece::Known(start), between @ .., Piece::Known(last)] = self.pieces() else { return None };
+    fn split_around_unknown_value(&self) -> Option<LineAroundUnknown<'_>> {
+        let [TextPiece::Known(start), between @ .., TextPiece::Known(last)] = self.pieces() else { return None };
         if !start.ends_with(' ') || start.trim().is_empty() {
             return None;
         }
@@ -102,57 +102,60 @@ impl Text {
             value.push_piece(piece);
         }
         value.push_str(rest);
-        Some(SplitLine { start, value, end })
+        Some(LineAroundUnknown { start, value, end })
     }
 
     /// Merges two possible values of a text. Their common prefix and suffix stay known, and the middle becomes unknown.
-    pub(crate) fn join(&self, other: &Self, needs: &Needs) -> Self {
+    pub(crate) fn merge_alternatives(&self, other: &Self, needs: &Needs) -> Self {
         if self == other {
             return self.clone();
         }
-        let (Some(first), Some(second)) = (self.known(), other.known()) else {
-            return self.join_ends(other, needs);
+        let (Some(first), Some(second)) = (self.as_known_str(), other.as_known_str()) else {
+            return self.merge_partly_unknown_alternatives(other, needs);
         };
-        let (start, end) = common_ends(first, second);
+        let (start, end) = common_prefix_and_suffix_lengths(first, second);
         let middle = |text: &str| text.get(start..text.len() - end).unwrap_or_default().to_owned();
-        let shape = Self::from(middle(first)).shape().max(Self::from(middle(second)).shape());
+        let shape = Self::from(middle(first)).overall_shape().max(Self::from(middle(second)).overall_shape());
         let mut joined = Self::from(first.get(..start).unwrap_or_default());
-        joined.push(&Unknown::new(shape, needs.clone()).into());
+        joined.push_text(&UnknownPiece::new(shape, needs.clone()).into());
         joined.push_str(first.get(first.len() - end..).unwrap_or_default());
         joined
     }
 
     /// Merges two possible values of which at least one is partly unknown. Only their common first words and a common
     /// final line break stay known.
-    fn join_ends(&self, other: &Self, needs: &Needs) -> Self {
-        let (start, _) = common_ends(self.known_start(), other.known_start());
-        let start = self.known_start().get(..start).unwrap_or_default().to_owned();
+    fn merge_partly_unknown_alternatives(&self, other: &Self, needs: &Needs) -> Self {
+        let (start, _) = common_prefix_and_suffix_lengths(self.known_prefix(), other.known_prefix());
+        let start = self.known_prefix().get(..start).unwrap_or_default().to_owned();
         let (first, second) =
-            (self.clone().without_known_start(start.len()), other.clone().without_known_start(start.len()));
+            (self.clone().strip_known_prefix(start.len()), other.clone().strip_known_prefix(start.len()));
         let mut joined = Self::from(start);
-        match (first.clone().without_one_newline(), second.clone().without_one_newline()) {
+        match (first.clone().strip_final_newline(), second.clone().strip_final_newline()) {
             (Some(first), Some(second)) => {
-                joined.push(&Unknown::new(first.shape().max(second.shape()), needs.clone()).into());
+                joined.push_text(
+                    &UnknownPiece::new(first.overall_shape().max(second.overall_shape()), needs.clone()).into(),
+                );
                 joined.push_str("\n");
             }
-            _ => joined.push(&Unknown::new(first.shape().max(second.shape()), needs.clone()).into()),
+            _ => joined
+                .push_text(&UnknownPiece::new(first.overall_shape().max(second.overall_shape()), needs.clone()).into()),
         }
         joined
     }
 
     /// Returns the text without its first `byte_count` bytes, which must be known.
-    fn without_known_start(self, byte_count: usize) -> Self {
-        let mut rest = Self::from(self.known_start().get(byte_count..).unwrap_or_default());
-        for piece in self.pieces().iter().skip(usize::from(!self.known_start().is_empty())) {
+    fn strip_known_prefix(self, byte_count: usize) -> Self {
+        let mut rest = Self::from(self.known_prefix().get(byte_count..).unwrap_or_default());
+        for piece in self.pieces().iter().skip(usize::from(!self.known_prefix().is_empty())) {
             rest.push_piece(piece);
         }
         rest
     }
 
     /// Returns the text without its final line break; `None` unless the text certainly ends in a line break.
-    fn without_one_newline(mut self) -> Option<Self> {
+    fn strip_final_newline(mut self) -> Option<Self> {
         let last = self.pop_piece()?;
-        let Piece::Known(known) = last else { return None };
+        let TextPiece::Known(known) = last else { return None };
         let rest = known.strip_suffix('\n')?;
         self.push_str(rest);
         Some(self)
@@ -161,9 +164,9 @@ impl Text {
 
 /// Returns the byte lengths of the common prefix and the common suffix of two texts. Both are shortened to whole words,
 /// because an unknown piece that is only part of a word could be empty.
-fn common_ends(first: &str, second: &str) -> (usize, usize) {
+fn common_prefix_and_suffix_lengths(first: &str, second: &str) -> (usize, usize) {
     let mut start = first.bytes().zip(second.bytes()).take_while(|(first, second)| first == second).count();
-    while start > 0 && !(is_cut(first, start) && is_cut(second, start)) {
+    while start > 0 && !(is_word_boundary(first, start) && is_word_boundary(second, start)) {
         start -= 1;
     }
     let max_suffix = first.len().min(second.len()) - start;
@@ -174,14 +177,14 @@ fn common_ends(first: &str, second: &str) -> (usize, usize) {
         .take(max_suffix)
         .take_while(|(first, second)| first == second)
         .count();
-    while end > 0 && !(is_cut(first, first.len() - end) && is_cut(second, second.len() - end)) {
+    while end > 0 && !(is_word_boundary(first, first.len() - end) && is_word_boundary(second, second.len() - end)) {
         end -= 1;
     }
     (start, end)
 }
 
 /// Returns true if `offset` is next to white space, or at the start or end of `text`.
-fn is_cut(text: &str, offset: usize) -> bool {
+fn is_word_boundary(text: &str, offset: usize) -> bool {
     if offset == 0 || offset == text.len() {
         return true;
     }
@@ -196,44 +199,46 @@ mod tests {
 
     #[test]
     fn a_substitution_drops_line_breaks_that_may_be_trailing() {
-        let text = |pieces: &[(&str, Option<Shape>)]| {
-            let mut text = Text::default();
+        let text = |pieces: &[(&str, Option<TextShape>)]| {
+            let mut text = PartialText::default();
             for (known, shape) in pieces {
                 text.push_str(known);
                 if let Some(shape) = shape {
-                    text.push(&Unknown::new(*shape, Needs::Budget).into());
+                    text.push_text(&UnknownPiece::new(*shape, Needs::Budget).into());
                 }
             }
             text
         };
         for (output, expected) in [
             (text(&[("a\n\n", None)]), text(&[("a", None)])),
-            (text(&[("a\n", Some(Shape::Any))]), text(&[("a", Some(Shape::Any))])),
-            (text(&[("a\n", Some(Shape::Field)), ("\n", None)]), text(&[("a", Some(Shape::Any))])),
-            (text(&[("a\n", Some(Shape::Word)), ("\n", None)]), text(&[("a\n", Some(Shape::Word))])),
-            (text(&[("", Some(Shape::Ended)), ("\n", None)]), text(&[("", Some(Shape::Line))])),
-            (text(&[("ip ", Some(Shape::Ended))]), text(&[("ip ", Some(Shape::Line))])),
-            (text(&[("\n\n", None)]), Text::default()),
+            (text(&[("a\n", Some(TextShape::Any))]), text(&[("a", Some(TextShape::Any))])),
+            (text(&[("a\n", Some(TextShape::Field)), ("\n", None)]), text(&[("a", Some(TextShape::Any))])),
+            (text(&[("a\n", Some(TextShape::Word)), ("\n", None)]), text(&[("a\n", Some(TextShape::Word))])),
+            (text(&[("", Some(TextShape::Ended)), ("\n", None)]), text(&[("", Some(TextShape::Line))])),
+            (text(&[("ip ", Some(TextShape::Ended))]), text(&[("ip ", Some(TextShape::Line))])),
+            (text(&[("\n\n", None)]), PartialText::default()),
         ] {
-            assert_eq!(output.clone().without_final_newlines(), expected, "{output:?}");
+            assert_eq!(output.clone().without_trailing_newlines(), expected, "{output:?}");
         }
     }
 
     #[test]
     fn merge_keeps_the_common_prefix_and_suffix() {
-        let joined = |first: &str, second: &str| Text::from(first).join(&Text::from(second), &Needs::Budget);
-        assert_eq!(joined("a", "a").known(), Some("a"));
+        let joined = |first: &str, second: &str| {
+            PartialText::from(first).merge_alternatives(&PartialText::from(second), &Needs::Budget)
+        };
+        assert_eq!(joined("a", "a").as_known_str(), Some("a"));
         let ports = joined("port 6379\n", "port 6380\n");
         assert_eq!(ports.pieces().len(), 3);
-        assert_eq!(ports.known_start(), "port ");
-        assert_eq!(ports.unknown().unwrap().shape, Shape::Word);
-        assert_eq!(joined("", "a").unknown().unwrap().shape, Shape::Field);
-        assert_eq!(joined("a b", "c").unknown().unwrap().shape, Shape::Line);
-        assert_eq!(joined("a\nb", "a\nc\nd").unknown().unwrap().shape, Shape::Any);
-        let mut open = Text::from("requirepass ");
-        open.push(&Unknown::new(Shape::Token, Needs::Budget).into());
+        assert_eq!(ports.known_prefix(), "port ");
+        assert_eq!(ports.first_unknown_piece().unwrap().shape, TextShape::Word);
+        assert_eq!(joined("", "a").first_unknown_piece().unwrap().shape, TextShape::Field);
+        assert_eq!(joined("a b", "c").first_unknown_piece().unwrap().shape, TextShape::Line);
+        assert_eq!(joined("a\nb", "a\nc\nd").first_unknown_piece().unwrap().shape, TextShape::Any);
+        let mut open = PartialText::from("requirepass ");
+        open.push_text(&UnknownPiece::new(TextShape::Token, Needs::Budget).into());
         open.push_str("\n");
-        let line = open.join(&Text::from("requirepass PASSWORD\n"), &Needs::Budget);
-        assert_eq!((line.known_start(), line.pieces().len()), ("requirepass ", 3));
+        let line = open.merge_alternatives(&PartialText::from("requirepass PASSWORD\n"), &Needs::Budget);
+        assert_eq!((line.known_prefix(), line.pieces().len()), ("requirepass ", 3));
     }
 }

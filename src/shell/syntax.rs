@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 /// A sequence of commands that run one after the other.
-pub(crate) type List = Vec<Item>;
+pub(crate) type CommandList = Vec<AndOrList>;
 
 /// Pipelines joined by `&&` and `||`, which form one entry of a command list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Item {
+pub(crate) struct AndOrList {
     /// The first pipeline.
     pub(crate) first: Pipeline,
     /// The later pipelines, each with the `&&` or `||` before it. Both operators have the same precedence.
@@ -16,10 +16,10 @@ pub(crate) struct Item {
     pub(crate) is_background: bool,
 }
 
-impl Item {
+impl AndOrList {
     /// Returns the `if` or `case` command if the list consists of that command alone, without redirections. The failure
     /// of such a command does not end a script under `set -e`.
-    pub(crate) fn branching_command(&self) -> Option<&Command> {
+    pub(crate) fn as_lone_if_or_case(&self) -> Option<&ShellCommand> {
         let [command] = self.first.commands.as_slice() else { return None };
         let is_branching = matches!(command.kind, CommandKind::If { .. } | CommandKind::Case { .. });
         let is_alone = self.rest.is_empty() && !self.is_background && !self.first.is_negated;
@@ -44,12 +44,12 @@ pub(crate) struct Pipeline {
     /// True if bash's `time` precedes the pipeline. `time` writes to the standard error and changes nothing else.
     pub(crate) is_timed: bool,
     /// The commands of the pipeline; never empty.
-    pub(crate) commands: Vec<Command>,
+    pub(crate) commands: Vec<ShellCommand>,
 }
 
 impl Pipeline {
     /// Returns true if the pipeline is a single compound command that runs in the current shell, not in a subshell.
-    pub(crate) fn is_compound(&self) -> bool {
+    pub(crate) fn is_single_compound_command(&self) -> bool {
         let [command] = self.commands.as_slice() else { return false };
         matches!(
             command.kind,
@@ -65,7 +65,7 @@ impl Pipeline {
 
 /// One command with its redirections.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Command {
+pub(crate) struct ShellCommand {
     pub(crate) kind: CommandKind,
     /// The redirections, in source order.
     pub(crate) redirects: Vec<Redirect>,
@@ -76,52 +76,52 @@ pub(crate) struct Command {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CommandKind {
     /// A simple command: `A=b program word …`. If there are no words, the assignments persist in the shell.
-    Simple { assignments: Vec<Assignment>, words: Vec<Word> },
+    Simple { assignments: Vec<VariableAssignment>, words: Vec<ShellWord> },
     /// An unquoted `declare`, `typeset`, `local`, `export` or `readonly`, which is never parsed as `Simple`. bash does
     /// not split the value of an argument that is an assignment; dash splits it like any other word.
-    Declare { assignments: Vec<Assignment>, program: String, arguments: Vec<Argument> },
+    Declare { assignments: Vec<VariableAssignment>, program: String, arguments: Vec<DeclareArgument> },
     /// A brace group: `{ …; }`.
-    Group(List),
+    Group(CommandList),
     /// A subshell: `( … )`.
-    Subshell(List),
+    Subshell(CommandList),
     /// An `if` command. `branches` has a condition and a body for the `if` and for each `elif`.
-    If { branches: Vec<(List, List)>, otherwise: Option<List> },
+    If { branches: Vec<(CommandList, CommandList)>, otherwise: Option<CommandList> },
     /// A `while` or `until` loop.
-    Loop { is_until: bool, condition: List, body: List },
+    Loop { is_until: bool, condition: CommandList, body: CommandList },
     /// A `for NAME in …` loop. Without `in`, `words` is `None` and the loop runs over the positional parameters.
-    For { name: String, words: Option<Vec<Word>>, body: List },
+    For { name: String, words: Option<Vec<ShellWord>>, body: CommandList },
     /// bash's `for ((…; …; …))` loop.
-    ArithmeticFor { init: Word, condition: Word, step: Word, body: List },
+    ArithmeticFor { init: ShellWord, condition: ShellWord, step: ShellWord, body: CommandList },
     /// A `case … in` command.
-    Case { subject: Word, arms: Vec<Arm> },
+    Case { subject: ShellWord, arms: Vec<CaseArm> },
     /// A function definition: `NAME() …` or `function NAME …`.
-    Function { name: String, body: Arc<Command>, is_keyword: bool },
+    Function { name: String, body: Arc<ShellCommand>, is_keyword: bool },
     /// The words of bash's `[[ … ]]`. `&&`, `||`, `(`, `)`, `<`, `>`, `!` and the test operators are unquoted literals.
-    Condition(Vec<Word>),
+    Condition(Vec<ShellWord>),
     /// bash's arithmetic command: `(( … ))`.
-    Arithmetic(Word),
+    Arithmetic(ShellWord),
 }
 
 /// An argument of a command that declares variables.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Argument {
+pub(crate) enum DeclareArgument {
     /// An option, a variable name, or a word such as `A={a,b}`, whose braces bash expands before it reads the
     /// assignment.
-    Word(Word),
-    Assignment(Assignment),
+    Word(ShellWord),
+    Assignment(VariableAssignment),
 }
 
 /// One branch of a `case`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Arm {
-    pub(crate) patterns: Vec<Word>,
-    pub(crate) body: List,
-    pub(crate) end: ArmEnd,
+pub(crate) struct CaseArm {
+    pub(crate) patterns: Vec<ShellWord>,
+    pub(crate) body: CommandList,
+    pub(crate) end: CaseArmEnd,
 }
 
 /// The terminator of a branch of a `case`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ArmEnd {
+pub(crate) enum CaseArmEnd {
     /// `;;` ends the `case` command.
     Leave,
     /// bash's `;&` also runs the body of the next branch.
@@ -132,10 +132,10 @@ pub(crate) enum ArmEnd {
 
 /// A `NAME=value`, either before a command or on its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Assignment {
+pub(crate) struct VariableAssignment {
     pub(crate) name: String,
     /// The array index in bash's `NAME[index]=value`.
-    pub(crate) index: Option<Word>,
+    pub(crate) index: Option<ShellWord>,
     /// True for bash's `NAME+=value`.
     pub(crate) is_append: bool,
     pub(crate) value: AssignedValue,
@@ -143,9 +143,9 @@ pub(crate) struct Assignment {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AssignedValue {
-    Word(Word),
+    Word(ShellWord),
     /// bash's array literal `( … )`. Each element may have an index: `[index]=value`.
-    Array(Vec<(Option<Word>, Word)>),
+    Array(Vec<(Option<ShellWord>, ShellWord)>),
 }
 
 /// A redirection of a command's input or output.
@@ -159,46 +159,46 @@ pub(crate) struct Redirect {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RedirectKind {
     /// `< file`
-    Read(Word),
+    Read(ShellWord),
     /// `> file` and `>| file`
-    Write(Word),
+    Write(ShellWord),
     /// `>> file`
-    Append(Word),
+    Append(ShellWord),
     /// `<> file`
-    ReadWrite(Word),
+    ReadWrite(ShellWord),
     /// `<& n` or `>& n`. The word is a number, `-`, a number followed by `-`, or has expansions. `Redirect::descriptor`
     /// is always set for this kind.
-    Duplicate(Word),
+    Duplicate(ShellWord),
     /// bash's `&> file` or `>& file`, which redirects the standard output and the standard error.
-    WriteBoth(Word),
+    WriteBoth(ShellWord),
     /// bash's `&>> file`, which appends the standard output and the standard error.
-    AppendBoth(Word),
+    AppendBoth(ShellWord),
     /// The body of a here-document (`<< DELIMITER`), which has expansions only if the delimiter is unquoted.
-    Here(Word),
+    HereDocument(ShellWord),
     /// bash's here-string `<<< word`. A line break is appended to the word.
-    HereString(Word),
+    HereString(ShellWord),
 }
 
 /// A word of a script, before expansion.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Word {
-    pub(crate) parts: Vec<Part>,
+pub(crate) struct ShellWord {
+    pub(crate) parts: Vec<WordPart>,
 }
 
-impl Word {
+impl ShellWord {
     /// Returns the word's text if it is a single literal without quotes or expansions.
-    pub(crate) fn bare(&self) -> Option<&str> {
+    pub(crate) fn as_unquoted_literal(&self) -> Option<&str> {
         match self.parts.as_slice() {
-            [Part::Bare(text)] => Some(text),
+            [WordPart::Bare(text)] => Some(text),
             _ => None,
         }
     }
 
     /// Returns the word's text if it is a single literal without expansions, quoted or not.
-    pub(crate) fn literal(&self) -> Option<&str> {
-        let parts = if let [Part::DoubleQuoted(parts)] = self.parts.as_slice() { parts } else { &self.parts };
+    pub(crate) fn as_literal(&self) -> Option<&str> {
+        let parts = if let [WordPart::DoubleQuoted(parts)] = self.parts.as_slice() { parts } else { &self.parts };
         match parts.as_slice() {
-            [Part::Bare(text) | Part::Quoted(text)] => Some(text),
+            [WordPart::Bare(text) | WordPart::Quoted(text)] => Some(text),
             _ => None,
         }
     }
@@ -206,7 +206,7 @@ impl Word {
 
 /// A literal, a quoted string or an expansion within a shell word.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum WordPart {
     /// Unquoted characters, in which globs, a tilde and braces are special. `(`, `|` and `)` occur only as part of a
     /// pattern such as `@(a|b)` or of a bash regular expression.
     Bare(String),
@@ -215,15 +215,15 @@ pub(crate) enum Part {
     /// bash's `$'…'`, with its escapes decoded. dash reads the `$` as a literal character.
     AnsiQuoted(String),
     /// The parts inside `"…"`. The list may be empty, and never contains an unquoted literal.
-    DoubleQuoted(Vec<Part>),
+    DoubleQuoted(Vec<WordPart>),
     /// A parameter expansion: `$NAME` or `${…}`.
     Parameter(Box<Parameter>),
     /// A command substitution: `$(…)` or `` `…` ``.
-    Substitution(Arc<List>),
+    Substitution(Arc<CommandList>),
     /// An arithmetic expansion, `$((…))`. The expression is first expanded as if it were in double quotes.
-    Arithmetic(Box<Word>),
+    Arithmetic(Box<ShellWord>),
     /// bash's process substitution: `<(…)` or `>(…)`.
-    Process(Arc<List>),
+    Process(Arc<CommandList>),
 }
 
 /// A parameter expansion: `$NAME`, or `${NAME}` with an optional array index and operation.
@@ -232,23 +232,23 @@ pub(crate) struct Parameter {
     /// A variable name, the number of a positional parameter, or one of `@*#?-$!`.
     pub(crate) name: String,
     /// The array index `[…]` after the name.
-    pub(crate) index: Option<Index>,
-    pub(crate) operation: Operation,
+    pub(crate) index: Option<ArrayIndex>,
+    pub(crate) operation: ParameterOperation,
 }
 
 impl Parameter {
     /// Returns true if the expansion uses a bash extension, which other shells may reject.
-    pub(crate) fn is_of_bash(&self) -> bool {
+    pub(crate) fn uses_bash_extension(&self) -> bool {
         let is_posix = matches!(
             self.operation,
-            Operation::Value
-                | Operation::Length
-                | Operation::Default { .. }
-                | Operation::Assign { .. }
-                | Operation::Require { .. }
-                | Operation::Alternative { .. }
-                | Operation::RemovePrefix { .. }
-                | Operation::RemoveSuffix { .. }
+            ParameterOperation::Value
+                | ParameterOperation::Length
+                | ParameterOperation::Default { .. }
+                | ParameterOperation::Assign { .. }
+                | ParameterOperation::Require { .. }
+                | ParameterOperation::Alternative { .. }
+                | ParameterOperation::RemovePrefix { .. }
+                | ParameterOperation::RemoveSuffix { .. }
         );
         self.index.is_some() || !is_posix
     }
@@ -256,17 +256,17 @@ impl Parameter {
 
 /// The index of an array.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Index {
+pub(crate) enum ArrayIndex {
     /// `[@]` expands to each element as a separate word.
     Each,
     /// `[*]` expands to all elements, joined into one word if quoted.
     Joined,
-    At(Word),
+    At(ShellWord),
 }
 
 /// The operation that `${…}` applies to the parameter's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Operation {
+pub(crate) enum ParameterOperation {
     /// `${NAME}`
     Value,
     /// `${#NAME}`
@@ -279,22 +279,22 @@ pub(crate) enum Operation {
     Names,
     /// `${NAME-word}`. With a colon, as in `${NAME:-word}`, an empty value counts as unset; the same goes for `=`, `?`
     /// and `+`.
-    Default { with_colon: bool, word: Word },
+    Default { with_colon: bool, word: ShellWord },
     /// `${NAME=word}`
-    Assign { with_colon: bool, word: Word },
+    Assign { with_colon: bool, word: ShellWord },
     /// `${NAME?word}`
-    Require { with_colon: bool, word: Word },
+    Require { with_colon: bool, word: ShellWord },
     /// `${NAME+word}`
-    Alternative { with_colon: bool, word: Word },
+    Alternative { with_colon: bool, word: ShellWord },
     /// `${NAME#pattern}` removes the shortest matching prefix, and `##` the longest.
-    RemovePrefix { is_longest: bool, pattern: Word },
+    RemovePrefix { is_longest: bool, pattern: ShellWord },
     /// `${NAME%pattern}` removes the shortest matching suffix, and `%%` the longest.
-    RemoveSuffix { is_longest: bool, pattern: Word },
+    RemoveSuffix { is_longest: bool, pattern: ShellWord },
     /// bash's `${NAME/pattern/with}`. Since bash 5.2, an unquoted `&` in `with` stands for the matched text; in older
     /// versions it is literal.
-    Replace { place: ReplacePlace, pattern: Word, with: Word },
+    Replace { place: ReplaceScope, pattern: ShellWord, with: ShellWord },
     /// bash's `${NAME:offset:length}`.
-    Substring { offset: Word, length: Option<Word> },
+    Substring { offset: ShellWord, length: Option<ShellWord> },
     /// bash's case conversion: `${NAME^^}` and `${NAME,,}`, or `^` and `,` for the first character only. A conversion
     /// with a pattern is parsed as `Other`.
     Case { is_upper: bool, is_all: bool },
@@ -304,7 +304,7 @@ pub(crate) enum Operation {
 
 /// The matches that `${NAME/pattern/with}` replaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReplacePlace {
+pub(crate) enum ReplaceScope {
     /// `/` replaces the first match.
     First,
     /// `//` replaces every match.

@@ -7,12 +7,12 @@ use std::sync::Arc;
 /// A string that consists of known and unknown pieces. Known pieces are never adjacent and never empty.
 /// Clones share the pieces until one clone changes, because the interpreter copies its state at every unknown branch.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Text {
+pub(crate) struct PartialText {
     /// The pieces in order; `None` stands for the empty text.
-    pieces: Option<Arc<Vec<Piece>>>,
+    pieces: Option<Arc<Vec<TextPiece>>>,
 }
 
-impl PartialEq for Text {
+impl PartialEq for PartialText {
     fn eq(&self, other: &Self) -> bool {
         let is_shared =
             matches!((&self.pieces, &other.pieces), (Some(first), Some(second)) if Arc::ptr_eq(first, second));
@@ -20,9 +20,9 @@ impl PartialEq for Text {
     }
 }
 
-impl Eq for Text {}
+impl Eq for PartialText {}
 
-impl Hash for Text {
+impl Hash for PartialText {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.pieces().hash(state);
     }
@@ -30,18 +30,18 @@ impl Hash for Text {
 
 /// A known or an unknown substring of a text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Piece {
+pub(crate) enum TextPiece {
     /// A substring whose characters are known.
     Known(String),
     /// A substring whose characters are unknown.
-    Unknown(Unknown),
+    Unknown(UnknownPiece),
 }
 
 /// A substring whose characters are unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Unknown {
+pub(crate) struct UnknownPiece {
     /// The characters that the substring can contain.
-    pub(crate) shape: Shape,
+    pub(crate) shape: TextShape,
     /// The missing input that would make the substring known.
     pub(crate) needs: Needs,
 }
@@ -50,7 +50,7 @@ pub(crate) struct Unknown {
 /// Except for [`TextShape::Any`], the characters are assumed not to be special to `echo`, `sed` and similar tools,
 /// because a password or an address that those tools altered would be useless.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Shape {
+pub(crate) enum TextShape {
     /// One or more of `A-Z a-z 0-9 . _ : / -`, not beginning with a dash: a name, a number or an address.
     Word,
     /// One or more characters other than blanks, line breaks and NUL, such as a password.
@@ -65,78 +65,78 @@ pub(crate) enum Shape {
     Any,
 }
 
-impl Shape {
+impl TextShape {
     /// Returns true if a text of this shape may contain a line break.
-    pub(crate) fn may_break(self) -> bool {
+    pub(crate) fn may_contain_line_break(self) -> bool {
         self > Self::Line
     }
 }
 
-impl Unknown {
+impl UnknownPiece {
     /// Creates an unknown substring of `shape`. `needs` is the missing input that would make it known.
-    pub(crate) fn new(shape: Shape, needs: Needs) -> Self {
+    pub(crate) fn new(shape: TextShape, needs: Needs) -> Self {
         Self { shape, needs }
     }
 }
 
-impl From<Unknown> for Text {
-    fn from(unknown: Unknown) -> Self {
-        Self::of_piece(Piece::Unknown(unknown))
+impl From<UnknownPiece> for PartialText {
+    fn from(unknown: UnknownPiece) -> Self {
+        Self::from_piece(TextPiece::Unknown(unknown))
     }
 }
 
-impl From<&str> for Text {
+impl From<&str> for PartialText {
     fn from(known: &str) -> Self {
         Self::from(known.to_owned())
     }
 }
 
-impl From<String> for Text {
+impl From<String> for PartialText {
     fn from(known: String) -> Self {
-        if known.is_empty() { Self::default() } else { Self::of_piece(Piece::Known(known)) }
+        if known.is_empty() { Self::default() } else { Self::from_piece(TextPiece::Known(known)) }
     }
 }
 
-impl Text {
-    fn of_piece(piece: Piece) -> Self {
+impl PartialText {
+    fn from_piece(piece: TextPiece) -> Self {
         Self { pieces: Some(Arc::new(vec![piece])) }
     }
 
     /// Returns the pieces for modification, after copying them if a clone shares them.
-    fn pieces_mut(&mut self) -> &mut Vec<Piece> {
+    fn pieces_mut(&mut self) -> &mut Vec<TextPiece> {
         Arc::make_mut(self.pieces.get_or_insert_default())
     }
 
     /// Returns a text that is completely unknown and may contain any characters.
-    pub(crate) fn any(needs: Needs) -> Self {
-        Unknown::new(Shape::Any, needs).into()
+    pub(crate) fn fully_unknown(needs: Needs) -> Self {
+        UnknownPiece::new(TextShape::Any, needs).into()
     }
 
     /// Returns the known and unknown pieces, in order.
-    pub(crate) fn pieces(&self) -> &[Piece] {
+    pub(crate) fn pieces(&self) -> &[TextPiece] {
         self.pieces.as_ref().map_or(&[], |pieces| pieces.as_slice())
     }
 
     /// Returns the text as a string; `None` if any piece is unknown.
-    pub(crate) fn known(&self) -> Option<&str> {
+    pub(crate) fn as_known_str(&self) -> Option<&str> {
         match self.pieces() {
             [] => Some(""),
-            [Piece::Known(known)] => Some(known),
+            [TextPiece::Known(known)] => Some(known),
             _ => None,
         }
     }
 
     /// Returns the first unknown piece; `None` if the whole text is known.
-    pub(crate) fn unknown(&self) -> Option<&Unknown> {
+    pub(crate) fn first_unknown_piece(&self) -> Option<&UnknownPiece> {
         self.pieces().iter().find_map(|piece| match piece {
-            Piece::Unknown(unknown) => Some(unknown),
-            Piece::Known(_) => None,
+            TextPiece::Unknown(unknown) => Some(unknown),
+            TextPiece::Known(_) => None,
         })
     }
 
     /// Returns the missing input of the first unknown piece.
-    pub(crate) fn needs(&self) -> Needs {
-        self.unknown().map_or_else(|| Needs::thing("its value"), |unknown| unknown.needs.clone())
+    pub(crate) fn missing_input(&self) -> Needs {
+        self.first_unknown_piece().map_or_else(|| Needs::thing("its value"), |unknown| unknown.needs.clone())
     }
 
     /// Returns true if the text is certainly empty.
@@ -145,28 +145,28 @@ impl Text {
     }
 
     /// Returns true if the text certainly contains at least one character.
-    pub(crate) fn is_filled(&self) -> bool {
+    pub(crate) fn is_certainly_non_empty(&self) -> bool {
         self.pieces().iter().any(|piece| match piece {
-            Piece::Known(_) => true,
-            Piece::Unknown(unknown) => unknown.shape <= Shape::Token,
+            TextPiece::Known(_) => true,
+            TextPiece::Unknown(unknown) => unknown.shape <= TextShape::Token,
         })
     }
 
     /// Returns the known characters before the first unknown piece.
-    pub(crate) fn known_start(&self) -> &str {
+    pub(crate) fn known_prefix(&self) -> &str {
         match self.pieces().first() {
-            Some(Piece::Known(known)) => known,
+            Some(TextPiece::Known(known)) => known,
             _ => "",
         }
     }
 
     /// Returns the memory that the known and unknown pieces take, in bytes.
-    pub(crate) fn size(&self) -> usize {
+    pub(crate) fn size_in_bytes(&self) -> usize {
         let mut size = 0;
         for piece in self.pieces() {
             size += match piece {
-                Piece::Known(known) => known.len(),
-                Piece::Unknown(_) => size_of::<Piece>(),
+                TextPiece::Known(known) => known.len(),
+                TextPiece::Unknown(_) => size_of::<TextPiece>(),
             };
         }
         size
@@ -174,9 +174,9 @@ impl Text {
 
     /// Returns the bytes that must be copied before the text can change: its size if a clone shares it, and otherwise
     /// 0.
-    pub(crate) fn copied_by_change(&self) -> usize {
+    pub(crate) fn copy_on_write_bytes(&self) -> usize {
         let is_shared = self.pieces.as_ref().is_some_and(|pieces| Arc::strong_count(pieces) > 1);
-        if is_shared { self.size() } else { 0 }
+        if is_shared { self.size_in_bytes() } else { 0 }
     }
 
     /// Appends known characters.
@@ -186,21 +186,21 @@ impl Text {
         }
         let pieces = self.pieces_mut();
         match pieces.last_mut() {
-            Some(Piece::Known(last)) => last.push_str(known),
-            _ => pieces.push(Piece::Known(known.to_owned())),
+            Some(TextPiece::Known(last)) => last.push_str(known),
+            _ => pieces.push(TextPiece::Known(known.to_owned())),
         }
     }
 
     /// Appends a known or unknown piece.
-    pub(crate) fn push_piece(&mut self, piece: &Piece) {
+    pub(crate) fn push_piece(&mut self, piece: &TextPiece) {
         match piece {
-            Piece::Known(known) => self.push_str(known),
-            Piece::Unknown(_) => self.pieces_mut().push(piece.clone()),
+            TextPiece::Known(known) => self.push_str(known),
+            TextPiece::Unknown(_) => self.pieces_mut().push(piece.clone()),
         }
     }
 
     /// Appends all pieces of `text`.
-    pub(crate) fn push(&mut self, text: &Self) {
+    pub(crate) fn push_text(&mut self, text: &Self) {
         if self.is_empty() {
             self.clone_from(text);
             return;
@@ -212,12 +212,12 @@ impl Text {
 
     /// Splits the text into lines, of which each but the first begins with its preceding line break; `None` if an
     /// unknown piece may contain a line break.
-    pub(crate) fn lines(&self) -> Option<Vec<Self>> {
+    pub(crate) fn split_before_line_breaks(&self) -> Option<Vec<Self>> {
         let mut lines = Vec::new();
         let mut line = Self::default();
         for piece in self.pieces() {
-            let Piece::Known(known) = piece else {
-                if matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_break()) {
+            let TextPiece::Known(known) = piece else {
+                if matches!(piece, TextPiece::Unknown(unknown) if unknown.shape.may_contain_line_break()) {
                     return None;
                 }
                 line.push_piece(piece);
@@ -236,9 +236,9 @@ impl Text {
     }
 
     /// Returns the text without its leading line break; `None` if it does not begin with a known line break.
-    pub(crate) fn without_first_newline(&self) -> Option<Self> {
+    pub(crate) fn strip_leading_newline(&self) -> Option<Self> {
         let mut pieces = self.pieces().iter();
-        let Some(Piece::Known(first)) = pieces.next() else { return None };
+        let Some(TextPiece::Known(first)) = pieces.next() else { return None };
         let mut rest = Self::from(first.strip_prefix('\n')?);
         for piece in pieces {
             rest.push_piece(piece);
@@ -249,8 +249,8 @@ impl Text {
     /// Returns the first line and, if a line break ends it, the text after the break; `None` if the first line is not
     /// fully known.
     pub(crate) fn split_first_line(&self) -> Option<(String, Option<Self>)> {
-        let Some((line, after_break)) = self.known_start().split_once('\n') else {
-            return self.known().map(|line| (line.to_owned(), None));
+        let Some((line, after_break)) = self.known_prefix().split_once('\n') else {
+            return self.as_known_str().map(|line| (line.to_owned(), None));
         };
         let mut rest = Self::from(after_break);
         for piece in self.pieces().iter().skip(1) {
@@ -260,37 +260,37 @@ impl Text {
     }
 
     /// Removes and returns the last piece.
-    pub(crate) fn pop_piece(&mut self) -> Option<Piece> {
+    pub(crate) fn pop_piece(&mut self) -> Option<TextPiece> {
         self.pieces.is_some().then(|| self.pieces_mut().pop()).flatten()
     }
 
     /// Returns the text without its trailing line breaks, which a command substitution removes.
-    pub(crate) fn without_final_newlines(mut self) -> Self {
-        if matches!(self.pieces().last(), Some(Piece::Known(known)) if !known.ends_with('\n')) {
+    pub(crate) fn without_trailing_newlines(mut self) -> Self {
+        if matches!(self.pieces().last(), Some(TextPiece::Known(known)) if !known.ends_with('\n')) {
             return self;
         }
-        self.trim_known_end();
-        let optional_tail: Vec<Piece> =
+        self.try_trim_known_trailing_newlines();
+        let optional_tail: Vec<TextPiece> =
             self.pieces().iter().rev().take_while(|piece| may_be_empty(piece)).cloned().collect();
-        let Some(Piece::Unknown(last)) = optional_tail.first() else { return self };
+        let Some(TextPiece::Unknown(last)) = optional_tail.first() else { return self };
         let kept_count = self.pieces().len() - optional_tail.len();
         self.pieces_mut().truncate(kept_count);
-        let shape = if last.shape == Shape::Ended { Shape::Line } else { last.shape };
-        if self.trim_known_end() {
+        let shape = if last.shape == TextShape::Ended { TextShape::Line } else { last.shape };
+        if self.try_trim_known_trailing_newlines() {
             // The unknown tail may be empty, in which case the line breaks before it are trailing and removed too.
-            self.push(&Self::any(last.needs.clone()));
+            self.push_text(&Self::fully_unknown(last.needs.clone()));
             return self;
         }
         for piece in optional_tail.iter().skip(1).rev() {
             self.push_piece(piece);
         }
-        self.push(&Unknown::new(shape, last.needs.clone()).into());
+        self.push_text(&UnknownPiece::new(shape, last.needs.clone()).into());
         self
     }
 
     /// Removes the known line breaks at the end of the text. Returns true if there were any.
-    fn trim_known_end(&mut self) -> bool {
-        let Some(Piece::Known(last)) = self.pieces().last() else { return false };
+    fn try_trim_known_trailing_newlines(&mut self) -> bool {
+        let Some(TextPiece::Known(last)) = self.pieces().last() else { return false };
         let kept = last.trim_end_matches('\n').to_owned();
         if kept.len() == last.len() {
             return false;
@@ -301,6 +301,6 @@ impl Text {
     }
 }
 
-fn may_be_empty(piece: &Piece) -> bool {
-    matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token)
+fn may_be_empty(piece: &TextPiece) -> bool {
+    matches!(piece, TextPiece::Unknown(unknown) if unknown.shape > TextShape::Token)
 }

@@ -3,15 +3,15 @@
 
 use serde_json::{Value, json};
 
-use super::load::{PersistenceKind, name_of};
-use super::manifest::{Document, ask_for_secret};
-use super::sizes::{Sizes, quantity, sentinel_resources};
+use super::load::{PersistenceKind, command_line_name};
+use super::manifest::{CommentedDocument, format_secret_creation_instructions};
+use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
 use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{ChartMode, ChartSection, KnownChart, Topology, ValueEdit, ValueSetting};
 
-const PROBE_SECONDS: i64 = 5;
+const PROBE_TIMEOUT_SECONDS: i64 = 5;
 
 /// The reason why no Helm values can be built for a chart.
 #[derive(Debug, thiserror::Error)]
@@ -22,88 +22,99 @@ pub(crate) enum ChartError {
     Topology { chart: String, makes: Vec<&'static str> },
 }
 
-pub(crate) fn chart_values(sizes: &Sizes, chart_id: &str, release_name: &str) -> Result<Document, ChartError> {
+pub(crate) fn build_chart_values(
+    sizes: &RecommendedSizes,
+    chart_id: &str,
+    release_name: &str,
+) -> Result<CommentedDocument, ChartError> {
     let Some(chart) = KnownChart::list_newest_versions().into_iter().find(|chart| chart.id == chart_id) else {
         let ids = KnownChart::list_newest_versions().iter().map(|chart| chart.id).collect();
         return Err(ChartError::Unknown { name: chart_id.to_owned(), ids });
     };
-    let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == name_of(&sizes.load.topology)) else {
+    let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == command_line_name(&sizes.load.topology))
+    else {
         let makes = chart.modes.iter().map(|mode| mode.topology.name()).collect();
         return Err(ChartError::Topology { chart: chart_id.to_owned(), makes });
     };
     let remarks = vec![format!("Values of chart {chart_id}.")];
-    Ok(NewRelease { chart, mode, sizes, values: json!({}), remarks }.write(release_name))
+    Ok(ReleaseValuesBuilder { chart, mode, sizes, values: json!({}), remarks }.build_values(release_name))
 }
 
-struct NewRelease<'a> {
+struct ReleaseValuesBuilder<'a> {
     chart: &'static KnownChart,
     mode: &'static ChartMode,
-    sizes: &'a Sizes,
+    sizes: &'a RecommendedSizes,
     values: Value,
     remarks: Vec<String>,
 }
 
-impl NewRelease<'_> {
+impl ReleaseValuesBuilder<'_> {
     /// Returns the Helm values for a release named `release_name`, with explanatory comments.
-    fn write(mut self, release_name: &str) -> Document {
+    fn build_values(mut self, release_name: &str) -> CommentedDocument {
         let Self { chart, mode, sizes, .. } = self;
         let servers: Vec<&ChartSection> = chart.list_server_sections_for_topology(mode.topology).collect();
         let sentinel = chart.sentinel.as_ref().filter(|_| mode.topology == Topology::Sentinel);
-        self.select_mode();
+        self.set_topology_and_persistence();
         for server in &servers {
-            self.add_directives(server);
-            self.add_sizes(server);
+            self.set_redis_directives(server);
+            self.set_resources_and_storage(server);
         }
         if let Some(sentinel) = sentinel {
-            self.add_sentinels(sentinel);
+            self.set_sentinel_values(sentinel);
         }
         for section in servers.iter().chain(&sentinel) {
-            self.add_probes(section);
+            self.set_probe_values(section);
         }
         for server in &servers {
-            self.guard_shutdown(server);
+            self.set_grace_period_and_disruption_budget(server);
         }
-        self.set_all(mode.extras);
-        self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
+        self.set_values(mode.extras);
+        self.add_remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
         // The following chart keys are shared by all servers, so they are set once.
         if let Some(server) = servers.first() {
-            self.take(server, &AdviceStep::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null });
-            self.spread(server);
-            self.restrict_clients(&servers);
-            self.use_legacy_images();
-            self.add_password(server, format!("{release_name}-password"));
+            self.try_set_values_for_step(
+                server,
+                &AdviceStep::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null },
+            );
+            self.spread_pods_over_nodes(server);
+            self.enable_network_policy(&servers);
+            self.use_bitnami_legacy_images();
+            self.set_password_secret(server, format!("{release_name}-password"));
         }
         if let Some(better_chart) = mode.better_chart {
-            self.remark(format!(
+            self.add_remark(format!(
                 "WARNING: `check` fails for this chart in this topology; it passes with --chart {better_chart}."
             ));
         }
         let saves_at_stop = matches!(sizes.load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         if saves_at_stop && servers.iter().any(|server| server.grace_period.is_none()) {
-            self.remark(format!("Give the Pods a terminationGracePeriodSeconds of at least {}.", sizes.grace_seconds));
+            self.add_remark(format!(
+                "Give the Pods a terminationGracePeriodSeconds of at least {}.",
+                sizes.grace_seconds
+            ));
         }
         self.remarks.dedup();
-        Document::new(sizes, self.remarks, self.values)
+        CommentedDocument::new(sizes, self.remarks, self.values)
     }
 
-    fn select_mode(&mut self) {
+    fn set_topology_and_persistence(&mut self) {
         let (mode, load) = (self.mode, &self.sizes.load);
         let has_aof = load.persistence.has_append_only_file();
-        self.set_all(mode.values);
-        self.set(mode.pods, load.pods());
-        self.set(mode.replicas, load.replicas);
-        self.set(mode.append_only, if has_aof { "yes" } else { "no" });
+        self.set_values(mode.values);
+        self.set_value(mode.pods, load.pod_count());
+        self.set_value(mode.replicas, load.replicas);
+        self.set_value(mode.append_only, if has_aof { "yes" } else { "no" });
         if has_aof {
-            self.remark(
+            self.add_remark(
                 "On a server that has only snapshots, first run `CONFIG SET appendonly yes`, or it starts empty.",
             );
         }
     }
 
-    fn add_directives(&mut self, server: &ChartSection) {
+    fn set_redis_directives(&mut self, server: &ChartSection) {
         let (supported, unsupported): (Vec<_>, Vec<_>) = self
             .sizes
-            .directives()
+            .list_redis_directives()
             .into_iter()
             .partition(|(name, _)| server.find_keys_for_new_directive(name).is_some());
         if let Some(keys) = server.directives {
@@ -111,45 +122,48 @@ impl NewRelease<'_> {
                 &supported,
                 server.list_default_lines_replaced_by_key(&keys.values_key_for_directive("")),
             ) {
-                self.set(key, value);
+                self.set_value(key, value);
             }
         }
         if !unsupported.is_empty() {
             let quoted: Vec<String> = unsupported.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
-            self.remark(format!("The chart has no value for {}.", quoted.join(", ")));
+            self.add_remark(format!("The chart has no value for {}.", quoted.join(", ")));
         }
     }
 
-    fn add_sizes(&mut self, server: &'static ChartSection) {
-        self.set(server.resources, self.sizes.resources());
-        match self.sizes.claim.map(quantity) {
+    fn set_resources_and_storage(&mut self, server: &'static ChartSection) {
+        self.set_value(server.resources, self.sizes.container_resources());
+        match self.sizes.claim.map(format_byte_quantity) {
             // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
-            Some(size) if self.take(server, &AdviceStep::Claim(size.clone())) => {
-                _ = self.take(server, &AdviceStep::Recreate)
+            Some(size) if self.try_set_values_for_step(server, &AdviceStep::Claim(size.clone())) => {
+                _ = self.try_set_values_for_step(server, &AdviceStep::Recreate)
             }
-            Some(size) => self.remark(format!("The chart has no value for a claim of {size}.")),
+            Some(size) => self.add_remark(format!("The chart has no value for a claim of {size}.")),
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
             None if server.directives.is_none() => {}
-            None => server.persistence.into_iter().flatten().for_each(|switch| self.set(*switch, false)),
+            None => server.persistence.into_iter().flatten().for_each(|switch| self.set_value(*switch, false)),
         }
         if let Some(purpose) = self.sizes.load.purpose {
-            self.take(server, &AdviceStep::Purpose(purpose));
+            self.try_set_values_for_step(server, &AdviceStep::Purpose(purpose));
         }
     }
 
-    fn add_sentinels(&mut self, sentinel: &'static ChartSection) {
-        let pods = self.sizes.load.pods();
-        self.set(sentinel.resources, sentinel_resources());
-        self.take(sentinel, &AdviceStep::set_replicas(pods));
-        self.set(self.chart.quorum, pods / 2 + 1);
+    fn set_sentinel_values(&mut self, sentinel: &'static ChartSection) {
+        let pods = self.sizes.load.pod_count();
+        self.set_value(sentinel.resources, sentinel_resources());
+        self.try_set_values_for_step(sentinel, &AdviceStep::set_replicas(pods));
+        self.set_value(self.chart.quorum, pods / 2 + 1);
     }
 
-    fn add_probes(&mut self, section: &'static ChartSection) {
+    fn set_probe_values(&mut self, section: &'static ChartSection) {
         if !self.chart.has_patient_probes {
             let at = Pointer::new("/livenessProbe/timeoutSeconds");
-            self.take(section, &AdviceStep::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
-            self.take(
+            self.try_set_values_for_step(
+                section,
+                &AdviceStep::ProbeTiming { at, seconds: PROBE_TIMEOUT_SECONDS, command: None },
+            );
+            self.try_set_values_for_step(
                 section,
                 &AdviceStep::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None, ping_port: None },
             );
@@ -157,60 +171,62 @@ impl NewRelease<'_> {
     }
 
     /// Gives a server enough time to save at shutdown, and lets a node drain stop only one Pod at a time.
-    fn guard_shutdown(&mut self, server: &'static ChartSection) {
+    fn set_grace_period_and_disruption_budget(&mut self, server: &'static ChartSection) {
         if self.sizes.grace_seconds > DEFAULT_GRACE_SECONDS {
-            self.set(server.grace_period, self.sizes.grace_seconds);
+            self.set_value(server.grace_period, self.sizes.grace_seconds);
         }
-        if self.sizes.load.pods() > 1 {
-            self.take(server, &AdviceStep::DisruptionBudget);
+        if self.sizes.load.pod_count() > 1 {
+            self.try_set_values_for_step(server, &AdviceStep::DisruptionBudget);
         }
     }
 
-    fn spread(&mut self, server: &'static ChartSection) {
-        if self.sizes.load.pods() > 1 && !self.chart.spreads_pods {
+    fn spread_pods_over_nodes(&mut self, server: &'static ChartSection) {
+        if self.sizes.load.pod_count() > 1 && !self.chart.spreads_pods {
             let selector = json!({"matchLabels": {"app.kubernetes.io/name": self.chart.name}});
-            self.take(server, &AdviceStep::Spread { at: Pointer::root(), selector });
+            self.try_set_values_for_step(server, &AdviceStep::Spread { at: Pointer::root(), selector });
         }
     }
 
     /// Enables the chart's NetworkPolicy, and adds a remark on which Pods may connect.
-    fn restrict_clients(&mut self, servers: &[&ChartSection]) {
+    fn enable_network_policy(&mut self, servers: &[&ChartSection]) {
         if !self.chart.namespace_policy.is_empty() {
-            self.set_all(self.chart.namespace_policy);
-            return self.remark("Only Pods of its namespace may connect.");
+            self.set_values(self.chart.namespace_policy);
+            return self.add_remark("Only Pods of its namespace may connect.");
         }
         for key in servers.iter().filter_map(|server| server.network_policy) {
-            self.set(key, json!({"enabled": true, "allowExternal": false}));
-            self.remark("Only Pods with the label `FULLNAME-client: \"true\"` may connect; Helm's notes spell it out.");
+            self.set_value(key, json!({"enabled": true, "allowExternal": false}));
+            self.add_remark(
+                "Only Pods with the label `FULLNAME-client: \"true\"` may connect; Helm's notes spell it out.",
+            );
         }
     }
 
-    fn use_legacy_images(&mut self) {
+    fn use_bitnami_legacy_images(&mut self) {
         if self.chart.images.is_empty() {
             return;
         }
-        self.set("global.security.allowInsecureImages", true);
-        self.set("image.repository", format!("bitnamilegacy/{}", self.chart.name));
-        self.set("metrics.image.repository", "bitnamilegacy/redis-exporter");
+        self.set_value("global.security.allowInsecureImages", true);
+        self.set_value("image.repository", format!("bitnamilegacy/{}", self.chart.name));
+        self.set_value("metrics.image.repository", "bitnamilegacy/redis-exporter");
         if self.mode.topology == Topology::Sentinel {
-            self.set("sentinel.image.repository", format!("bitnamilegacy/{}-sentinel", self.chart.name));
+            self.set_value("sentinel.image.repository", format!("bitnamilegacy/{}-sentinel", self.chart.name));
         }
-        self.remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
+        self.add_remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
     }
 
-    fn add_password(&mut self, server: &'static ChartSection, secret_name: String) {
-        let instructions = ask_for_secret(&secret_name);
-        if self.take(server, &AdviceStep::Password(Some(secret_name))) {
+    fn set_password_secret(&mut self, server: &'static ChartSection, secret_name: String) {
+        let instructions = format_secret_creation_instructions(&secret_name);
+        if self.try_set_values_for_step(server, &AdviceStep::Password(Some(secret_name))) {
             self.remarks.extend(instructions);
         } else if let Some(key) = self.chart.password_keys.secret {
             let keys =
                 self.chart.sentinel_secret.map_or(key.to_owned(), |sentinel_key| format!("{key} and {sentinel_key}"));
-            self.remark(format!("Give it a password with {keys}, as the chart's README describes."));
+            self.add_remark(format!("Give it a password with {keys}, as the chart's README describes."));
         }
     }
 
     /// Sets the Helm values that implement `step`. Returns false if the chart has no values for the step.
-    fn take(&mut self, section: &'static ChartSection, step: &AdviceStep) -> bool {
+    fn try_set_values_for_step(&mut self, section: &'static ChartSection, step: &AdviceStep) -> bool {
         let keys = ChartKeys {
             chart: self.chart,
             section,
@@ -221,8 +237,8 @@ impl NewRelease<'_> {
         let Some(edits) = keys.translate_step_to_value_edits(step) else { return false };
         for edit in &edits {
             match edit {
-                ValueEdit::Set { value, .. } => self.set(edit.key(), value.clone()),
-                ValueEdit::AtLeast { size, .. } => self.set(edit.key(), size.as_str()),
+                ValueEdit::Set { value, .. } => self.set_value(edit.key(), value.clone()),
+                ValueEdit::AtLeast { size, .. } => self.set_value(edit.key(), size.as_str()),
                 ValueEdit::Directive(_) => return false, // `set_redis_directives` writes all directives at once.
             }
         }
@@ -230,18 +246,18 @@ impl NewRelease<'_> {
     }
 
     /// Merges `value` into the Helm values at a dotted key such as `image.repository`. Does nothing if `key` is `None`.
-    fn set<'k>(&mut self, key: impl Into<Option<&'k str>>, value: impl Into<Value>) {
+    fn set_value<'k>(&mut self, key: impl Into<Option<&'k str>>, value: impl Into<Value>) {
         let Some(key) = key.into() else { return };
         json_patch::merge(&mut self.values, &key.rsplit('.').fold(value.into(), |inner, name| json!({name: inner})));
     }
 
-    fn set_all(&mut self, settings: &[ValueSetting]) {
+    fn set_values(&mut self, settings: &[ValueSetting]) {
         for (key, value) in settings.iter().filter_map(|setting| setting.to_key_and_json_value(&Value::Null)) {
-            self.set(key, value);
+            self.set_value(key, value);
         }
     }
 
-    fn remark(&mut self, remark: impl Into<String>) {
+    fn add_remark(&mut self, remark: impl Into<String>) {
         self.remarks.push(remark.into());
     }
 }

@@ -2,8 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::load::{Load, PersistenceKind, TopologyKind, name_of};
-use super::sizes::{SENTINEL_CPU, Sizes, copies_on_disk, quantity, round_up, sentinel_resources};
+use super::load::{Load, PersistenceKind, TopologyKind, command_line_name};
+use super::sizes::{
+    RecommendedSizes, SENTINEL_CPU_REQUEST, count_data_copies_on_disk, format_byte_quantity, round_up_memory_limit,
+    sentinel_resources,
+};
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
 use crate::rules::SENTINEL_MEMORY;
@@ -12,26 +15,26 @@ use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size::format_mi_rounded_up;
 
 /// A master with a larger maxmemory forks and syncs slowly.
-const LARGE_SHARD: u64 = 25 << 30;
+const LARGE_SHARD_BYTES: u64 = 25 << 30;
 /// The single command thread of Redis may not keep up with more commands per second than this.
-const MANY_COMMANDS: u32 = 50_000;
+const HIGH_COMMANDS_PER_SECOND: u32 = 50_000;
 
-pub(crate) fn to_text(sizes: &Sizes) -> String {
+pub(crate) fn format_sizes_as_text(sizes: &RecommendedSizes) -> String {
     let mut lines = vec![describe_load(&sizes.load), String::new(), "Memory of each server".to_owned()];
-    for (name, bytes, reason) in list_terms(sizes) {
+    for (name, bytes, reason) in list_peak_memory_terms(sizes) {
         lines.push(format!("  {name:<18}{:>9}   {reason}", format_mi_rounded_up(bytes)).trim_end().to_owned());
     }
     lines.extend([String::new(), "Set for each Pod".to_owned()]);
-    for (name, value, reason) in list_settings(sizes) {
+    for (name, value, reason) in list_recommended_settings(sizes) {
         lines.push(format!("  {name:<18}{value:<14}{reason}").trim_end().to_owned());
     }
     lines.push(String::new());
-    lines.extend(list_notes(sizes));
+    lines.extend(list_sizing_notes(sizes));
     lines.join("\n") + "\n"
 }
 
-pub(crate) fn to_json(sizes: &Sizes) -> Value {
-    let (load, [replica_buffer, subscriber_buffer]) = (&sizes.load, sizes.buffers());
+pub(crate) fn format_sizes_as_json(sizes: &RecommendedSizes) -> Value {
+    let (load, [replica_buffer, subscriber_buffer]) = (&sizes.load, sizes.replica_and_subscriber_buffer_bytes());
     json!({
         "version": 1,
         "load": {
@@ -47,27 +50,27 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
         },
         "sum": {
             "maxmemoryBytes": sizes.maxmemory,
-            "overheadBytes": sizes.beside.overhead,
-            "forkBytes": sizes.beside.fork,
+            "overheadBytes": sizes.extra_memory.overhead,
+            "forkBytes": sizes.extra_memory.fork,
             "replicaBufferBytes": replica_buffer,
             "subscriberBufferBytes": subscriber_buffer,
             "peakBytes": sizes.peak,
         },
-        "pods": load.pods(),
-        "maxmemory": sizes.maxmemory_directive(),
+        "pods": load.pod_count(),
+        "maxmemory": sizes.format_maxmemory(),
         "maxmemoryPolicy": load.policy,
         "limitBytes": sizes.limit,
-        "resources": sizes.resources(),
+        "resources": sizes.container_resources(),
         "sentinelResources": (load.topology == TopologyKind::Sentinel).then(sentinel_resources),
-        "claim": sizes.claim.map(quantity),
+        "claim": sizes.claim.map(format_byte_quantity),
         "claimBytes": sizes.claim,
-        "snapshotWritesPerSecond": sizes.borne_rate.map(SafeWriteRate::capped_for_reporting),
+        "snapshotWritesPerSecond": sizes.max_snapshot_write_rate.map(SafeWriteRate::capped_for_reporting),
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
-        "profile": load.profile(),
+        "profile": load.effective_profile(),
         "purpose": load.purpose,
-        "directives": sizes.directives().into_iter().collect::<Value>(),
-        "notes": list_notes(sizes),
+        "directives": sizes.list_redis_directives().into_iter().collect::<Value>(),
+        "notes": list_sizing_notes(sizes),
     })
 }
 
@@ -75,29 +78,31 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
 pub(super) fn describe_load(load: &Load) -> String {
     let servers = match load.topology {
         TopologyKind::Standalone => "1 Pod".to_owned(),
-        TopologyKind::Cluster => format!("{} shards in {} Pods", load.shards, load.pods()),
-        TopologyKind::Replication | TopologyKind::Sentinel => format!("{} Pods", load.pods()),
+        TopologyKind::Cluster => format!("{} shards in {} Pods", load.shards, load.pod_count()),
+        TopologyKind::Replication | TopologyKind::Sentinel => format!("{} Pods", load.pod_count()),
     };
-    let (topology, persistence) = (name_of(&load.topology), name_of(&load.persistence));
+    let (topology, persistence) = (command_line_name(&load.topology), command_line_name(&load.persistence));
     format!("{} of data; {topology}, {servers}; persistence {persistence}", format_mi_rounded_up(load.data_bytes))
 }
 
 /// Formats the terms that add up to the peak memory, in one line.
-pub(super) fn describe_sum(sizes: &Sizes) -> String {
-    let terms: Vec<String> =
-        list_terms(sizes).iter().map(|(name, bytes, _)| format!("{name} {}", format_mi_rounded_up(*bytes))).collect();
+pub(super) fn describe_memory_calculation(sizes: &RecommendedSizes) -> String {
+    let terms: Vec<String> = list_peak_memory_terms(sizes)
+        .iter()
+        .map(|(name, bytes, _)| format!("{name} {}", format_mi_rounded_up(*bytes)))
+        .collect();
     terms.join(" ")
 }
 
 /// Lists the terms that add up to the peak memory, each as a label, bytes and an explanation.
-fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
-    let (load, beside) = (&sizes.load, sizes.beside);
+fn list_peak_memory_terms(sizes: &RecommendedSizes) -> Vec<(&'static str, u64, String)> {
+    let (load, beside) = (&sizes.load, sizes.extra_memory);
     let share = if load.shards > 1 { "a shard's data" } else { "the data" };
     let mut terms = vec![
         ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
-    if load.profile().is_resilient() {
+    if load.effective_profile().uses_resilient_sizes() {
         let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
         terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
         terms.push(("= peak", sizes.peak, String::new()));
@@ -107,7 +112,9 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
         let (rate, seconds) = (load.writes.per_second, sizes.snapshot_seconds);
         terms.push(("+ snapshot", beside.fork, format!("copied by {rate} writes/s in {seconds} s; at least 36Mi")));
     }
-    for (name, bytes) in ["+ slow replica", "+ slow subscriber"].into_iter().zip(sizes.buffers()) {
+    for (name, bytes) in
+        ["+ slow replica", "+ slow subscriber"].into_iter().zip(sizes.replica_and_subscriber_buffer_bytes())
+    {
         if bytes > 0 {
             terms.push((name, bytes, "its output buffer at the default hard limit".to_owned()));
         }
@@ -117,25 +124,27 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
 }
 
 /// Lists the recommended settings of a Pod, each as a name, a value and an explanation.
-fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
+fn list_recommended_settings(sizes: &RecommendedSizes) -> Vec<(&'static str, String, String)> {
     let load = &sizes.load;
     let basis = if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
         "maxmemory / 0.75, which holds the peak"
     } else {
         "the peak"
     };
-    let cores = if sizes.beside.fork > 0 { "a core for commands and one for snapshots" } else { "a core for commands" };
+    let cores =
+        if sizes.extra_memory.fork > 0 { "a core for commands and one for snapshots" } else { "a core for commands" };
     let commands = if load.commands_per_second == 1 { "command" } else { "commands" };
     let mut settings = vec![
-        ("memory", quantity(sizes.limit), format!("request and limit: {basis}, rounded up")),
-        ("maxmemory", sizes.maxmemory_directive(), String::new()),
+        ("memory", format_byte_quantity(sizes.limit), format!("request and limit: {basis}, rounded up")),
+        ("maxmemory", sizes.format_maxmemory(), String::new()),
         ("maxmemory-policy", load.policy.clone(), String::new()),
         ("CPU request", sizes.cpu_request.to_owned(), format!("for {} {commands}/s", load.commands_per_second)),
         ("CPU limit", sizes.cpu_limit.to_owned(), cores.to_owned()),
     ];
     if let Some(claim) = sizes.claim {
-        let reason = format!("on SSD: {} x maxmemory, at least 2 x memory", copies_on_disk(load.persistence));
-        settings.push(("claim", quantity(claim), reason));
+        let reason =
+            format!("on SSD: {} x maxmemory, at least 2 x memory", count_data_copies_on_disk(load.persistence));
+        settings.push(("claim", format_byte_quantity(claim), reason));
     }
     if matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both) {
         settings.push((
@@ -148,7 +157,7 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
         settings.push((
             "Sentinel",
             SENTINEL_MEMORY.to_owned(),
-            format!("request and limit; CPU request {SENTINEL_CPU}"),
+            format!("request and limit; CPU request {SENTINEL_CPU_REQUEST}"),
         ));
     }
     settings
@@ -156,9 +165,9 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
 
 /// Returns a note with the memory limit and buffer limits that `derive: resilient` needs for the same maxmemory; `None`
 /// unless that limit is smaller than the recommended limit.
-fn offer_resilient(sizes: &Sizes) -> Option<String> {
-    let forks = if sizes.beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
-    let limit = round_up(
+fn suggest_smaller_resilient_limit(sizes: &RecommendedSizes) -> Option<String> {
+    let forks = if sizes.extra_memory.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
+    let limit = round_up_memory_limit(
         u64::try_from(forks.smallest_limit_for_maxmemory(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?,
     );
     let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber]
@@ -170,32 +179,33 @@ fn offer_resilient(sizes: &Sizes) -> Option<String> {
     (limit < sizes.limit).then(|| {
         format!(
             "A limit of {} is enough with {}, which the profile resilient writes.",
-            quantity(limit),
+            format_byte_quantity(limit),
             lines.join(" and ")
         )
     })
 }
 
-pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
+pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
-    notes.extend(sizes.borne_rate.map(|write_rate| format!("At these sizes {write_rate} on each server.")));
-    if load.profile().is_resilient() {
-        notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.buffer_limits()));
+    notes
+        .extend(sizes.max_snapshot_write_rate.map(|write_rate| format!("At these sizes {write_rate} on each server.")));
+    if load.effective_profile().uses_resilient_sizes() {
+        notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.format_output_buffer_limits()));
     } else {
         notes.push(
             "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
                 .to_owned(),
         );
-        notes.extend(offer_resilient(sizes));
+        notes.extend(suggest_smaller_resilient_limit(sizes));
     }
-    if sizes.maxmemory > LARGE_SHARD {
+    if sizes.maxmemory > LARGE_SHARD_BYTES {
         notes.push(format!(
             "A full server takes about {} s to load or sync; more shards shorten that.",
             sizes.load_seconds
         ));
     }
-    if load.commands_per_second > MANY_COMMANDS {
+    if load.commands_per_second > HIGH_COMMANDS_PER_SECOND {
         notes.push(
             "One thread may not keep up with so many commands: measure it, then add shards or io-threads.".to_owned(),
         );
@@ -207,7 +217,7 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     if load.purpose == Some(Purpose::Queue) {
         notes.push("Give --data the longest backlog: a full queue stops its workers too.".to_owned());
     }
-    let check = format!("plimsoll check --profile {}", name_of(&load.profile()));
+    let check = format!("plimsoll check --profile {}", command_line_name(&load.effective_profile()));
     notes.push(match load.purpose {
         Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset 0.4`."),
         None => format!("These sizes pass `{check}`."),

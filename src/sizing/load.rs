@@ -8,7 +8,7 @@ use crate::purpose::Purpose;
 use crate::rules::Writes;
 
 const MIB: u64 = 1 << 20;
-const LARGEST_DATA_SET: u64 = 64 << 40;
+const MAX_DATA_SET_BYTES: u64 = 64 << 40;
 /// With 25% added for growth, today's data fills 80% of maxmemory, which is the threshold of the memory alert.
 const DEFAULT_GROWTH_PERCENT: u16 = 25;
 
@@ -40,7 +40,7 @@ pub(crate) enum TopologyKind {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Profile {
+pub(crate) enum SizingProfile {
     /// The usual sizes.
     Baseline,
     /// The usual sizes.
@@ -53,24 +53,24 @@ pub(crate) enum Profile {
     Bounded,
 }
 
-impl Profile {
-    pub(super) fn is_resilient(self) -> bool {
+impl SizingProfile {
+    pub(super) fn uses_resilient_sizes(self) -> bool {
         matches!(self, Self::Resilient | Self::Bounded)
     }
 }
 
 /// Returns the name of an enum value as it is written on the command line.
-pub(super) fn name_of(choice: &impl ValueEnum) -> String {
+pub(super) fn command_line_name(choice: &impl ValueEnum) -> String {
     choice.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
 }
 
 /// The load as given on the command line or measured on a server. A field that is `None` gets its default.
 #[derive(Debug, Default)]
-pub(crate) struct Given {
+pub(crate) struct LoadInput {
     /// The size of the data set over all shards, in bytes.
     pub(crate) data_bytes: Option<u64>,
     pub(crate) purpose: Option<Purpose>,
-    pub(crate) profile: Option<Profile>,
+    pub(crate) profile: Option<SizingProfile>,
     pub(crate) growth_percent: Option<u16>,
     pub(crate) writes_per_second: Option<u32>,
     pub(crate) commands_per_second: Option<u32>,
@@ -80,18 +80,18 @@ pub(crate) struct Given {
     pub(crate) shards: Option<u16>,
     /// The number of replicas of each master.
     pub(crate) replicas: Option<u16>,
-    pub(crate) policy: Option<String>,
+    pub(crate) eviction_policy: Option<String>,
     /// Notes for the user on how the numbers were obtained.
     pub(crate) notes: Vec<String>,
 }
 
-impl Given {
+impl LoadInput {
     /// Fills the unset fields from the load measured on a server. The measured shards and replicas are used only if the
     /// topology stays the same.
-    pub(crate) fn or(self, mut measured: Self) -> Self {
+    pub(crate) fn fill_from_measured(self, mut measured: Self) -> Self {
         if let Some(purpose) = self.purpose_or_default() {
-            measured.policy.take_if(|policy| !fits_policy(purpose, policy));
-            measured.persistence.take_if(|persistence| !fits_persistence(purpose, *persistence));
+            measured.eviction_policy.take_if(|policy| !is_eviction_policy_suitable(purpose, policy));
+            measured.persistence.take_if(|persistence| !is_persistence_suitable(purpose, *persistence));
         }
         let keeps_topology = self.topology.is_none_or(|topology| Some(topology) == measured.topology);
         Self {
@@ -106,24 +106,24 @@ impl Given {
             topology: self.topology.or(measured.topology),
             shards: self.shards.or(measured.shards.filter(|_| keeps_topology)),
             replicas: self.replicas.or(measured.replicas.filter(|_| keeps_topology)),
-            policy: self.policy.or(measured.policy),
+            eviction_policy: self.eviction_policy.or(measured.eviction_policy),
             notes: measured.notes,
         }
     }
 
     fn purpose_or_default(&self) -> Option<Purpose> {
         match (self.purpose, self.profile) {
-            (None, Some(Profile::Cache)) => Some(Purpose::Cache),
+            (None, Some(SizingProfile::Cache)) => Some(Purpose::Cache),
             (purpose, _) => purpose,
         }
     }
 }
 
-fn fits_policy(purpose: Purpose, eviction_policy: &str) -> bool {
+fn is_eviction_policy_suitable(purpose: Purpose, eviction_policy: &str) -> bool {
     (purpose == Purpose::Cache) != (eviction_policy == "noeviction")
 }
 
-fn fits_persistence(purpose: Purpose, persistence: PersistenceKind) -> bool {
+fn is_persistence_suitable(purpose: Purpose, persistence: PersistenceKind) -> bool {
     purpose != Purpose::Queue || persistence.has_append_only_file()
 }
 
@@ -139,7 +139,7 @@ pub(crate) struct Load {
     /// The size of the data set over all shards, in bytes.
     pub(super) data_bytes: u64,
     pub(super) purpose: Option<Purpose>,
-    profile: Option<Profile>,
+    profile: Option<SizingProfile>,
     pub(super) growth_percent: u16,
     /// The write rate of one master.
     pub(super) writes: Writes,
@@ -163,33 +163,33 @@ pub(crate) enum LoadError {
     #[error("--shards is for --topology cluster")]
     ShardsWithoutCluster,
     #[error("--shards: a cluster takes at least 3 masters to survive the loss of one")]
-    FewShards,
+    TooFewShards,
     #[error("--replicas: a standalone server has none; add --topology replication, sentinel or cluster")]
     ReplicasOfStandalone,
     #[error("--replicas: this topology takes at least {0}")]
-    FewReplicas(u16),
-    #[error("--maxmemory-policy does not fit a {0}; leave it out to get {policy}", policy = .0.eviction_policy())]
-    UnfitPolicy(Purpose),
+    TooFewReplicas(u16),
+    #[error("--maxmemory-policy does not fit a {0}; leave it out to get {policy}", policy = .0.recommended_eviction_policy())]
+    UnsuitableEvictionPolicy(Purpose),
     #[error("--persistence: a queue keeps its jobs in an append-only file; write aof or both")]
-    UnfitPersistence,
+    UnsuitablePersistence,
     #[error("this profile refuses a master with replicas and no persistence; add --persistence rdb")]
-    EmptyMaster,
+    MasterWithoutPersistence,
 }
 
 impl Load {
-    pub(crate) fn new(input: Given) -> Result<Self, LoadError> {
+    pub(crate) fn new(input: LoadInput) -> Result<Self, LoadError> {
         let data_bytes = input.data_bytes.ok_or(LoadError::NoData)?;
-        if data_bytes > LARGEST_DATA_SET {
+        if data_bytes > MAX_DATA_SET_BYTES {
             return Err(LoadError::TooLarge);
         }
         let topology = input.topology.unwrap_or(TopologyKind::Standalone);
-        let (shards, replicas) = count_servers(&input, topology)?;
+        let (shards, replicas) = count_shards_and_replicas(&input, topology)?;
         let persistence = choose_persistence(&input, topology)?;
         let per_second =
             input.writes_per_second.map_or(Writes::ASSUMED.per_second, |total| total.div_ceil(shards.into()));
         let commands = input.commands_per_second.map_or(0, |total| total.div_ceil(shards.into()));
         let writes = Writes { per_second, snapshot_seconds: input.snapshot_seconds.unwrap_or(0) };
-        let policy = choose_policy(&input, persistence)?;
+        let policy = choose_eviction_policy(&input, persistence)?;
         Ok(Self {
             data_bytes,
             growth_percent: input.growth_percent.unwrap_or(DEFAULT_GROWTH_PERCENT),
@@ -206,30 +206,31 @@ impl Load {
         })
     }
 
-    pub(super) fn pods(&self) -> u64 {
+    pub(super) fn pod_count(&self) -> u64 {
         u64::from(self.shards) * (1 + u64::from(self.replicas))
     }
 
     /// Returns the profile that the user gave, or else a profile that the load can pass: `production` requires
     /// persistence, and `cache` requires eviction.
-    pub(super) fn profile(&self) -> Profile {
+    pub(super) fn effective_profile(&self) -> SizingProfile {
         self.profile.unwrap_or(match self.persistence {
-            PersistenceKind::None if self.policy == "noeviction" => Profile::Baseline,
-            PersistenceKind::None => Profile::Cache,
-            _ => Profile::Production,
+            PersistenceKind::None if self.policy == "noeviction" => SizingProfile::Baseline,
+            PersistenceKind::None => SizingProfile::Cache,
+            _ => SizingProfile::Production,
         })
     }
 }
 
-fn choose_persistence(input: &Given, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
+fn choose_persistence(input: &LoadInput, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
     let purpose = input.purpose_or_default();
-    let must_persist = matches!(input.profile, Some(Profile::Production | Profile::Resilient | Profile::Bounded))
-        && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
+    let must_persist =
+        matches!(input.profile, Some(SizingProfile::Production | SizingProfile::Resilient | SizingProfile::Bounded))
+            && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
     match (input.persistence, purpose) {
-        (Some(persistence), Some(purpose)) if !fits_persistence(purpose, persistence) => {
-            Err(LoadError::UnfitPersistence)
+        (Some(persistence), Some(purpose)) if !is_persistence_suitable(purpose, persistence) => {
+            Err(LoadError::UnsuitablePersistence)
         }
-        (Some(PersistenceKind::None), _) if must_persist => Err(LoadError::EmptyMaster),
+        (Some(PersistenceKind::None), _) if must_persist => Err(LoadError::MasterWithoutPersistence),
         (Some(persistence), _) => Ok(persistence),
         (None, Some(Purpose::Cache)) if must_persist => Ok(PersistenceKind::Rdb),
         (None, Some(Purpose::Cache)) => Ok(PersistenceKind::None),
@@ -237,21 +238,23 @@ fn choose_persistence(input: &Given, topology: TopologyKind) -> Result<Persisten
     }
 }
 
-fn choose_policy(input: &Given, persistence: PersistenceKind) -> Result<String, LoadError> {
-    let policy = match (&input.policy, input.purpose_or_default()) {
-        (Some(policy), Some(purpose)) if !fits_policy(purpose, policy) => return Err(LoadError::UnfitPolicy(purpose)),
+fn choose_eviction_policy(input: &LoadInput, persistence: PersistenceKind) -> Result<String, LoadError> {
+    let policy = match (&input.eviction_policy, input.purpose_or_default()) {
+        (Some(policy), Some(purpose)) if !is_eviction_policy_suitable(purpose, policy) => {
+            return Err(LoadError::UnsuitableEvictionPolicy(purpose));
+        }
         (Some(policy), _) => policy.as_str(),
-        (None, Some(purpose)) => purpose.eviction_policy(),
-        (None, None) if persistence == PersistenceKind::None => Purpose::Cache.eviction_policy(),
-        (None, None) => Purpose::Store.eviction_policy(),
+        (None, Some(purpose)) => purpose.recommended_eviction_policy(),
+        (None, None) if persistence == PersistenceKind::None => Purpose::Cache.recommended_eviction_policy(),
+        (None, None) => Purpose::Store.recommended_eviction_policy(),
     };
     Ok(policy.to_owned())
 }
 
 /// Returns the number of masters, and the replicas of each.
-fn count_servers(input: &Given, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
+fn count_shards_and_replicas(input: &LoadInput, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
     let (shards, fewest_replicas) = match (topology, input.shards) {
-        (TopologyKind::Cluster, Some(..3)) => return Err(LoadError::FewShards),
+        (TopologyKind::Cluster, Some(..3)) => return Err(LoadError::TooFewShards),
         (TopologyKind::Cluster, shards) => (shards.unwrap_or(3), 1),
         (_, Some(_)) => return Err(LoadError::ShardsWithoutCluster),
         (TopologyKind::Standalone, None) => (1, 0),
@@ -260,7 +263,7 @@ fn count_servers(input: &Given, topology: TopologyKind) -> Result<(u16, u16), Lo
     };
     match input.replicas.unwrap_or(fewest_replicas) {
         1.. if topology == TopologyKind::Standalone => Err(LoadError::ReplicasOfStandalone),
-        replicas if replicas < fewest_replicas => Err(LoadError::FewReplicas(fewest_replicas)),
+        replicas if replicas < fewest_replicas => Err(LoadError::TooFewReplicas(fewest_replicas)),
         replicas => Ok((shards, replicas)),
     }
 }

@@ -2,34 +2,35 @@
 
 use serde_json::{Value, json};
 
-use super::explain::{describe_load, describe_sum, list_notes};
+use super::explain::{describe_load, describe_memory_calculation, list_sizing_notes};
 use super::load::TopologyKind;
-use super::sizes::{Sizes, quantity, sentinel_resources};
+use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
 use crate::purpose::PURPOSE;
 use crate::rules::lines::format_create_password_secret_command;
 
 /// A YAML document with the comments that precede it.
-pub(crate) struct Document {
+pub(crate) struct CommentedDocument {
     pub(crate) comments: Vec<String>,
     pub(crate) body: Value,
 }
 
-impl Document {
+impl CommentedDocument {
     /// Creates a document whose comments describe the load and the memory calculation, followed by notes and `remarks`.
-    pub(super) fn new(sizes: &Sizes, remarks: Vec<String>, body: Value) -> Self {
-        let mut comments = vec![describe_load(&sizes.load), describe_sum(sizes)];
-        comments.extend(list_notes(sizes).into_iter().chain(remarks));
+    pub(super) fn new(sizes: &RecommendedSizes, remarks: Vec<String>, body: Value) -> Self {
+        let mut comments = vec![describe_load(&sizes.load), describe_memory_calculation(sizes)];
+        comments.extend(list_sizing_notes(sizes).into_iter().chain(remarks));
         Self { comments, body }
     }
 }
 
-pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
+pub(crate) fn build_stateful_set_fragment(sizes: &RecommendedSizes, name: &str) -> CommentedDocument {
     let load = &sizes.load;
-    let mut server = json!({"name": "redis", "args": sizes.arguments(), "resources": sizes.resources()});
+    let mut server =
+        json!({"name": "redis", "args": sizes.list_server_arguments(), "resources": sizes.container_resources()});
     let mut claims = Vec::new();
     if let (Some(claim), Some(server)) = (sizes.claim, server.as_object_mut()) {
         server.insert("volumeMounts".to_owned(), json!([{"name": "data", "mountPath": "/data"}]));
-        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": quantity(claim)}}});
+        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": format_byte_quantity(claim)}}});
         claims.push(json!({"metadata": {"name": "data"}, "spec": spec}));
     }
     let mut containers = vec![server];
@@ -37,7 +38,7 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
         containers.push(json!({"name": "sentinel", "resources": sentinel_resources()}));
     }
     let pod = json!({"terminationGracePeriodSeconds": sizes.grace_seconds, "containers": containers});
-    let mut spec = json!({"replicas": load.pods(), "template": {"spec": pod}});
+    let mut spec = json!({"replicas": load.pod_count(), "template": {"spec": pod}});
     if !claims.is_empty()
         && let Some(spec) = spec.as_object_mut()
     {
@@ -50,10 +51,10 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     let body = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec});
     let remark = "A fragment: merge it into your StatefulSet, and add these args to yours instead of replacing them.";
     let whole = "`-o deploy` prints a whole manifest.";
-    Document::new(sizes, vec![remark.to_owned(), whole.to_owned()], body)
+    CommentedDocument::new(sizes, vec![remark.to_owned(), whole.to_owned()], body)
 }
 
-pub(super) fn ask_for_secret(secret_name: &str) -> [String; 2] {
+pub(super) fn format_secret_creation_instructions(secret_name: &str) -> [String; 2] {
     let command = format!("  {}", format_create_password_secret_command(secret_name));
     ["First create its Secret in the same namespace:".to_owned(), command]
 }

@@ -10,10 +10,10 @@ mod manifest;
 mod sizes;
 mod whole_manifest;
 
-pub(crate) use self::charts::chart_values;
-pub(crate) use self::explain::{to_json, to_text};
-pub(crate) use self::info::{check_one_server, parse_info, read_server};
-pub(crate) use self::load::{Given, Load, PersistenceKind, Profile, TopologyKind, parse_data_size};
-pub(crate) use self::manifest::{Document, manifest_fragment};
-pub(crate) use self::sizes::Sizes;
-pub(crate) use self::whole_manifest::whole_manifest;
+pub(crate) use self::charts::build_chart_values;
+pub(crate) use self::explain::{format_sizes_as_json, format_sizes_as_text};
+pub(crate) use self::info::{ensure_single_server_output, estimate_load_from_info, parse_info_output};
+pub(crate) use self::load::{Load, LoadInput, PersistenceKind, SizingProfile, TopologyKind, parse_data_size};
+pub(crate) use self::manifest::{CommentedDocument, build_stateful_set_fragment};
+pub(crate) use self::sizes::RecommendedSizes;
+pub(crate) use self::whole_manifest::build_standalone_manifests;

@@ -13,25 +13,25 @@ use crate::workload::Persistence;
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 /// The default `save` points of redis-server.
-const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
+const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
 /// With a smaller maxmemory, the server's own memory would be larger than the data.
 const SMALLEST_MAXMEMORY: u64 = 64 * MIB;
 
 /// The usual CPU request for a Sentinel.
-pub(super) const SENTINEL_CPU: &str = "50m";
+pub(super) const SENTINEL_CPU_REQUEST: &str = "50m";
 
 /// The recommended sizes of each Pod. Amounts of memory and storage are in bytes.
 #[derive(Debug)]
-pub(crate) struct Sizes {
+pub(crate) struct RecommendedSizes {
     pub(super) load: Load,
     pub(super) maxmemory: u64,
     /// The memory that a server needs in addition to maxmemory.
-    pub(super) beside: Peak,
+    pub(super) extra_memory: Peak,
     pub(super) peak: u64,
     /// The duration of a snapshot that the memory calculation assumes.
     pub(super) snapshot_seconds: u64,
     /// The writes per second above which a snapshot exceeds the memory limit; `None` if the server never forks.
-    pub(super) borne_rate: Option<SafeWriteRate>,
+    pub(super) max_snapshot_write_rate: Option<SafeWriteRate>,
     /// The memory request and limit.
     pub(super) limit: u64,
     pub(super) claim: Option<u64>,
@@ -41,8 +41,8 @@ pub(crate) struct Sizes {
     pub(super) grace_seconds: u64,
 }
 
-impl Sizes {
-    pub(crate) fn of(load: Load) -> Self {
+impl RecommendedSizes {
+    pub(crate) fn for_load(load: Load) -> Self {
         let grown = load.data_bytes.div_ceil(load.shards.into()) * (100 + u64::from(load.growth_percent)) / 100;
         let maxmemory = grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY);
         let persists = load.persistence != PersistenceKind::None;
@@ -53,11 +53,11 @@ impl Sizes {
         let demand = demand.with_safety_margin();
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
-        let mut limit = round_up(demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE));
-        if load.profile().is_resilient() {
+        let mut limit = round_up_memory_limit(demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE));
+        if load.effective_profile().uses_resilient_sizes() {
             let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
             peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
-            limit = round_up(peak);
+            limit = round_up_memory_limit(peak);
             let reserve = peak.saturating_sub(maxmemory + beside.overhead);
             beside.fork = if forks == ForkBehavior::Maybe { reserve } else { 0 };
             beside.replica_buffer = reserve - beside.fork;
@@ -66,13 +66,14 @@ impl Sizes {
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
             maxmemory,
-            beside,
+            extra_memory: beside,
             peak,
             snapshot_seconds: demand.snapshot_seconds(maxmemory),
-            borne_rate: demand.max_safe_write_rate(maxmemory, limit),
+            max_snapshot_write_rate: demand.max_safe_write_rate(maxmemory, limit),
             limit,
-            claim: persists
-                .then(|| (copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)),
+            claim: persists.then(|| {
+                (count_data_copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)
+            }),
             cpu_request: match load.commands_per_second {
                 ..10_000 => "250m",
                 10_000..25_000 => "500m",
@@ -86,27 +87,27 @@ impl Sizes {
     }
 
     /// Returns the bytes that the memory calculation reserves for the output buffers of a replica and of a subscriber.
-    pub(super) fn buffers(&self) -> [u64; 2] {
-        let bytes = self.beside.replica_buffer;
+    pub(super) fn replica_and_subscriber_buffer_bytes(&self) -> [u64; 2] {
+        let bytes = self.extra_memory.replica_buffer;
         if self.load.topology == TopologyKind::Standalone { [0, bytes] } else { [bytes, 0] }
     }
 
     /// Formats maxmemory in the syntax of redis.conf.
-    pub(super) fn maxmemory_directive(&self) -> String {
+    pub(super) fn format_maxmemory(&self) -> String {
         size::format_redis_size(self.maxmemory)
     }
 
     /// Lists the recommended directives of a server, with their values in the syntax of redis.conf.
-    pub(super) fn directives(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn list_redis_directives(&self) -> Vec<(&'static str, String)> {
         let persistence = self.load.persistence;
         let has_snapshots = matches!(persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         let mut directives = vec![
-            ("maxmemory", self.maxmemory_directive()),
+            ("maxmemory", self.format_maxmemory()),
             ("maxmemory-policy", self.load.policy.clone()),
             ("appendonly", if persistence.has_append_only_file() { "yes" } else { "no" }.to_owned()),
-            ("save", if has_snapshots { SAVE_POINTS } else { "\"\"" }.to_owned()),
+            ("save", if has_snapshots { DEFAULT_SAVE_POINTS } else { "\"\"" }.to_owned()),
         ];
-        let limits = self.buffer_limits();
+        let limits = self.format_output_buffer_limits();
         if !limits.is_empty() {
             directives.push(("client-output-buffer-limit", limits));
         }
@@ -114,16 +115,16 @@ impl Sizes {
     }
 
     /// Lists the recommended directives as command-line arguments of redis-server.
-    pub(super) fn arguments(&self) -> Vec<String> {
-        let directives = self.directives().into_iter();
+    pub(super) fn list_server_arguments(&self) -> Vec<String> {
+        let directives = self.list_redis_directives().into_iter();
         directives.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]).collect()
     }
 
     /// Returns the value of `client-output-buffer-limit` for the profile `resilient`; empty for the usual sizes.
-    pub(super) fn buffer_limits(&self) -> String {
+    pub(super) fn format_output_buffer_limits(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", OutputBufferClass::Replica), ("pubsub", OutputBufferClass::Subscriber)] {
-            if self.load.profile().is_resilient() && buffer.needs_directive_under_limit(self.limit) {
+            if self.load.effective_profile().uses_resilient_sizes() && buffer.needs_directive_under_limit(self.limit) {
                 limits.push(format!("{class} {}", buffer.format_directive_value(self.limit)));
             }
         }
@@ -131,8 +132,8 @@ impl Sizes {
     }
 
     /// Returns the `resources` of the server's container.
-    pub(super) fn resources(&self) -> serde_json::Value {
-        let memory = quantity(self.limit);
+    pub(super) fn container_resources(&self) -> serde_json::Value {
+        let memory = format_byte_quantity(self.limit);
         serde_json::json!({
             "requests": {"cpu": self.cpu_request, "memory": memory},
             "limits": {"cpu": self.cpu_limit, "memory": memory},
@@ -141,15 +142,15 @@ impl Sizes {
 }
 
 pub(super) fn sentinel_resources() -> serde_json::Value {
-    serde_json::json!({"requests": {"cpu": SENTINEL_CPU, "memory": SENTINEL_MEMORY}, "limits": {"memory": SENTINEL_MEMORY}})
+    serde_json::json!({"requests": {"cpu": SENTINEL_CPU_REQUEST, "memory": SENTINEL_MEMORY}, "limits": {"memory": SENTINEL_MEMORY}})
 }
 
-pub(super) fn quantity(bytes: u64) -> String {
+pub(super) fn format_byte_quantity(bytes: u64) -> String {
     Quantity::of_bytes(bytes).to_string()
 }
 
 /// Returns how many copies of the data set are on the disk in the worst case.
-pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
+pub(super) fn count_data_copies_on_disk(persistence: PersistenceKind) -> u64 {
     disk::max_data_copies_on_disk(match persistence {
         PersistenceKind::None => Persistence::None,
         PersistenceKind::Rdb => Persistence::Rdb,
@@ -159,6 +160,6 @@ pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
 }
 
 /// Rounds a memory limit up to a round number, by at most a sixteenth.
-pub(super) fn round_up(limit_bytes: u64) -> u64 {
+pub(super) fn round_up_memory_limit(limit_bytes: u64) -> u64 {
     limit_bytes.next_multiple_of((limit_bytes.next_power_of_two() / 32).max(MIB))
 }

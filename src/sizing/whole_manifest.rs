@@ -3,18 +3,18 @@
 use serde_json::{Value, json};
 
 use super::load::TopologyKind;
-use super::manifest::{Document, ask_for_secret, manifest_fragment};
-use super::sizes::Sizes;
+use super::manifest::{CommentedDocument, build_stateful_set_fragment, format_secret_creation_instructions};
+use super::sizes::RecommendedSizes;
 use crate::rules::lines::{build_exporter_container, build_ingress_rules, build_password_secret_key_ref};
 
 const IMAGE: &str = "redis:8.2.9";
 
 /// The ID of the user `redis` in the official image.
-const USER: u32 = 999;
+const REDIS_USER_ID: u32 = 999;
 
 /// Returns the objects of a standalone Redis; only the first has comments. Returns `None` for any other topology,
 /// because several servers need a chart's scripts to join each other.
-pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>> {
+pub(crate) fn build_standalone_manifests(sizes: &RecommendedSizes, name: &str) -> Option<Vec<CommentedDocument>> {
     if sizes.load.topology != TopologyKind::Standalone {
         return None;
     }
@@ -23,9 +23,10 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     let secret = format!("{name}-password");
     let password = build_password_secret_key_ref(&secret);
 
-    let mut stateful_set = manifest_fragment(sizes, name).body;
-    let server = complete_server(stateful_set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
-    let user = json!({"runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER});
+    let mut stateful_set = build_stateful_set_fragment(sizes, name).body;
+    let server =
+        add_image_password_and_probes(stateful_set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
+    let user = json!({"runAsNonRoot": true, "runAsUser": REDIS_USER_ID, "runAsGroup": REDIS_USER_ID, "fsGroup": REDIS_USER_ID});
     let pod = json!({"securityContext": user, "containers": [server, build_exporter_container(&password)]});
     let scraping = json!({"prometheus.io/scrape": "true", "prometheus.io/port": "9121"});
     let template = json!({"metadata": {"labels": labels, "annotations": scraping}, "spec": pod});
@@ -35,8 +36,8 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     );
 
     let mut remarks = vec![format!("Pods of its namespace connect to {name}:6379.")];
-    remarks.extend(ask_for_secret(&secret));
-    let mut documents = vec![Document::new(sizes, remarks, stateful_set)];
+    remarks.extend(format_secret_creation_instructions(&secret));
+    let mut documents = vec![CommentedDocument::new(sizes, remarks, stateful_set)];
     let ports = json!([{"name": "redis", "port": 6379}]);
     let ingress = build_ingress_rules(&[]);
     for (version, kind, spec) in [
@@ -45,12 +46,12 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
         ("networking.k8s.io/v1", "NetworkPolicy", json!({"podSelector": selector, "ingress": ingress})),
     ] {
         let body = json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec});
-        documents.push(Document { comments: Vec::new(), body });
+        documents.push(CommentedDocument { comments: Vec::new(), body });
     }
     Some(documents)
 }
 
-fn complete_server(mut container: Value, password_source: &Value) -> Option<Value> {
+fn add_image_password_and_probes(mut container: Value, password_source: &Value) -> Option<Value> {
     container.get_mut("args")?.as_array_mut()?.extend(["--requirepass", "$(REDISCLI_AUTH)"].map(Value::from));
     // While a server loads its data, the liveness probe must pass and the readiness probe must fail.
     let rest = json!({

@@ -16,7 +16,7 @@ use super::overlay::plan_overlay;
 use super::start::Startup;
 use super::start::entrypoint::ContainerProcess;
 use crate::kubernetes::{array_at, strings_at, text_at};
-use crate::shell::{After, SEVERAL_SERVERS, base_name};
+use crate::shell::{AfterServerStart, SEVERAL_SERVERS, base_name};
 
 impl Container {
     /// Returns the delivery for one directive. This is the container's usual delivery, unless the start script passes
@@ -69,8 +69,9 @@ pub(crate) fn find_final_option_place(start: &Startup, reading: &ConfigReading) 
 /// limit.
 fn may_run_several_servers(start: &Startup, reading: &ConfigReading, script: &InlineScript) -> bool {
     let has_single_known_path = reading.path_configs.len() == 1 && reading.config.unseen.is_none();
-    let runs_in_background = reading.path_configs.iter().any(|path_config| path_config.after == After::IsBeside)
-        || script.text.contains("daemonize yes");
+    let runs_in_background =
+        reading.path_configs.iter().any(|path_config| path_config.after == AfterServerStart::RunsConcurrently)
+            || script.text.contains("daemonize yes");
     (runs_in_background && !has_single_known_path) || start.process.unseen == Some(SEVERAL_SERVERS)
 }
 

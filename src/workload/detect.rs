@@ -9,7 +9,7 @@ use super::role::Role;
 use super::start::entrypoint::ContainerProcess;
 use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::needs::Needs;
-use crate::shell::{base_name, is_server, mentions_server};
+use crate::shell::{base_name, is_server_program_name, mentions_server_program};
 
 /// Images that are related to Redis but are not Redis servers.
 const NON_SERVER_IMAGES: [&str; 8] =
@@ -110,12 +110,12 @@ pub(crate) fn missing_input_for_unknown_role(container: &Value, process: &Contai
     let is_run = process.has_command || flavours::entrypoint_passes_options_to_server(text_at(container, "/image"));
     let program = process.argv.first().filter(|_| is_run && !process.is_scripted);
     match program.and_then(|program| program.split_once(' ')) {
-        Some((name, _)) if is_server(base_name(name)) => {
+        Some((name, _)) if is_server_program_name(base_name(name)) => {
             let needs =
                 "its command as a list, one word an entry: no program is called `{} …`, so the container can't start";
             let reason =
                 "no program is called `{} …`, so the container can't start; write the command as a list of words";
-            Needs::thing(needs).because(reason).with(name)
+            Needs::thing(needs).with_reason_clause(reason).with(name)
         }
         _ => process.unseen.clone().unwrap_or_else(|| Needs::answer("whether this container runs a Redis server")),
     }
@@ -202,8 +202,8 @@ fn find_role_of_non_server_command(image: &str, container: &Value, process: &Con
 fn has_server_program_in_arguments(argv: &[String]) -> bool {
     let mut before = "-";
     for word in argv {
-        let is_code = word.contains([' ', '(']) && mentions_server(word);
-        if is_code || (is_server(base_name(word)) && !before.starts_with('-')) {
+        let is_code = word.contains([' ', '(']) && mentions_server_program(word);
+        if is_code || (is_server_program_name(base_name(word)) && !before.starts_with('-')) {
             return true;
         }
         before = word;
@@ -243,7 +243,7 @@ fn find_role_of_script_without_seen_server(image: &str, container: &Value, proce
 /// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
 /// count.
 fn script_runs_server(script: &str) -> bool {
-    script_runs_program(script, is_server)
+    script_runs_program(script, is_server_program_name)
 }
 
 fn script_runs_program(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {

@@ -31,9 +31,9 @@ pub(crate) fn read_disruption_budgets(pod: &PodContext, replicas: Option<u64>) -
     match outdated.first() {
         Some(outdated) if covering.is_empty() => Fact::Unknown(
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
-                .because("{} uses {}, which Kubernetes no longer serves; use policy/v1")
+                .with_reason_clause("{} uses {}, which Kubernetes no longer serves; use policy/v1")
                 .with(Needs::object(outdated.clone()))
-                .with_own(&REMOVED_API_VERSION),
+                .with_unredacted_name(&REMOVED_API_VERSION),
         ),
         _ if covering.is_empty() => Fact::Unset,
         _ => Fact::Set(covering),

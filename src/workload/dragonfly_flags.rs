@@ -14,7 +14,7 @@ use super::start::pod::PodContext;
 use super::topology::Topology;
 use crate::kubernetes::{Inventory, LookupRecorder, ObjectRef, Place, Pointer, array_at, text_at};
 use crate::needs::Needs;
-use crate::shell::Text;
+use crate::shell::PartialText;
 
 /// The Dragonfly flags that Plimsoll reads and whose value may be in the next argument.
 const FLAGS_WITH_VALUE: [&str; 23] = [
@@ -50,7 +50,7 @@ const MAX_FLAGS: usize = 1000;
 /// A Dragonfly flag from the command line or from a flag file.
 struct Flag {
     name: String,
-    value: Text,
+    value: PartialText,
     at: Place,
 }
 
@@ -90,7 +90,8 @@ impl DragonflyFlags {
         match find_first_flag_index(container) {
             Some(first) => flags.add_flags_from_command_line(&mounts, first),
             None => flags.mark_earlier_flags_unknown(
-                Needs::thing("Dragonfly's flags in args").because("a script starts Dragonfly, and is not followed"),
+                Needs::thing("Dragonfly's flags in args")
+                    .with_reason_clause("a script starts Dragonfly, and is not followed"),
             ),
         }
         flags
@@ -137,7 +138,7 @@ impl DragonflyFlags {
 
     /// Lists the flags from the command line and from flag files, each as its name, its value if known, and its place.
     pub(crate) fn list_explicit_flags(&self) -> impl Iterator<Item = (&str, Option<&str>, &Place)> {
-        self.flags.iter().map(|flag| (flag.name.as_str(), flag.value.known(), &flag.at))
+        self.flags.iter().map(|flag| (flag.name.as_str(), flag.value.as_known_str(), &flag.at))
     }
 
     pub(super) fn derive_topology(&self) -> Topology {
@@ -158,10 +159,10 @@ impl DragonflyFlags {
         let mut words = words.into_iter().skip(first_flag_index);
         while let Some((field, index, word)) = words.next() {
             let word = self.environment.expand_manifest_value(word);
-            if self.flags.len() >= MAX_FLAGS || !mounts.pod.meter.keep(word.size()) {
+            if self.flags.len() >= MAX_FLAGS || !mounts.pod.meter.keep(word.size_in_bytes()) {
                 return self.mark_earlier_flags_unknown(Needs::Budget);
             }
-            if word.known() == Some("--") {
+            if word.as_known_str() == Some("--") {
                 return;
             }
             let Some((name, value)) = self.parse_flag_name_and_value(&word) else { continue };
@@ -182,8 +183,8 @@ impl DragonflyFlags {
         }
     }
 
-    fn add_flags_from_files(&mut self, mounts: &ContainerMounts, paths: &Text) {
-        let Some(paths) = paths.known() else { return self.mark_earlier_flags_unknown(paths.needs()) };
+    fn add_flags_from_files(&mut self, mounts: &ContainerMounts, paths: &PartialText) {
+        let Some(paths) = paths.as_known_str() else { return self.mark_earlier_flags_unknown(paths.missing_input()) };
         for path in paths.split(',').filter(|path| !path.is_empty()) {
             let file = match mounts.look_up_path(path) {
                 MountLookup::File(file) => file,
@@ -199,7 +200,7 @@ impl DragonflyFlags {
                 if self.flags.len() >= MAX_FLAGS {
                     return self.mark_earlier_flags_unknown(Needs::Budget);
                 }
-                if let Some((name, value)) = self.parse_flag_name_and_value(&Text::from(line.trim())) {
+                if let Some((name, value)) = self.parse_flag_name_and_value(&PartialText::from(line.trim())) {
                     self.add_flag(name, value, Place { line: Some(number), ..file.place.clone() });
                 }
             }
@@ -208,35 +209,42 @@ impl DragonflyFlags {
 
     /// Splits `--name=value`. Returns `None` if the argument is no flag, or if its name is unknown, which also makes
     /// earlier flags unknown.
-    fn parse_flag_name_and_value(&mut self, word: &Text) -> Option<(String, Option<Text>)> {
-        let start = word.known_start();
+    fn parse_flag_name_and_value(&mut self, word: &PartialText) -> Option<(String, Option<PartialText>)> {
+        let start = word.known_prefix();
         let (head, value) = start.split_once('=').map_or((start, None), |(head, value)| (head, Some(value)));
         if head.starts_with('#') {
             return None;
         }
-        if value.is_none() && word.known().is_none() {
-            self.mark_earlier_flags_unknown(word.needs());
+        if value.is_none() && word.as_known_str().is_none() {
+            self.mark_earlier_flags_unknown(word.missing_input());
             return None;
         }
         if is_template_placeholder(head) {
             self.mark_earlier_flags_unknown(
-                Needs::thing("the flag that is filled in before it is applied").because("a flag is a placeholder"),
+                Needs::thing("the flag that is filled in before it is applied")
+                    .with_reason_clause("a flag is a placeholder"),
             );
             return None;
         }
         let name = head.strip_prefix("--").or_else(|| head.strip_prefix('-'))?;
-        let value = value.map(|value| if word.known().is_some() { Text::from(value) } else { Text::any(word.needs()) });
+        let value = value.map(|value| {
+            if word.as_known_str().is_some() {
+                PartialText::from(value)
+            } else {
+                PartialText::fully_unknown(word.missing_input())
+            }
+        });
         Some((name.to_owned(), value))
     }
 
-    fn add_flag(&mut self, name: String, value: Option<Text>, at: Place) {
+    fn add_flag(&mut self, name: String, value: Option<PartialText>, at: Place) {
         if ["flagfile", "fromenv", "tryfromenv"].contains(&name.as_str()) {
             return self
                 .mark_earlier_flags_unknown(Needs::thing("the flags that --fromenv or a nested --flagfile adds"));
         }
         self.flags.push(match name.strip_prefix("no").filter(|switch| SWITCHES.contains(switch)) {
-            Some(switch) => Flag { name: switch.to_owned(), value: Text::from("false"), at },
-            None => Flag { name, value: value.unwrap_or_else(|| Text::from("true")), at },
+            Some(switch) => Flag { name: switch.to_owned(), value: PartialText::from("false"), at },
+            None => Flag { name, value: value.unwrap_or_else(|| PartialText::from("true")), at },
         });
     }
 
@@ -245,9 +253,9 @@ impl DragonflyFlags {
     }
 }
 
-fn flag_value_to_fact(name: &str, value: &Text, origin: Place) -> Fact<Setting<String>> {
-    match value.known() {
-        None => Fact::Unknown(value.needs()),
+fn flag_value_to_fact(name: &str, value: &PartialText, origin: Place) -> Fact<Setting<String>> {
+    match value.as_known_str() {
+        None => Fact::Unknown(value.missing_input()),
         Some(known) if is_template_placeholder(known) => Fact::Unknown(Needs::directive(name)),
         Some(known) => Fact::Set(Setting { value: known.to_owned(), origin }),
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::flavours::role_started_by_image_script;
 use super::role::Role;
 use crate::kubernetes::array_at;
-use crate::shell::{Dialect, Word, base_name, find_commands, is_server, is_wrapper};
+use crate::shell::{Dialect, ShellWord, base_name, find_command_ranges, is_server_program_name, is_wrapper_program};
 
 /// The size of the longest script to which Plimsoll adds options. An update parses the script several times, outside
 /// the work budget.
@@ -35,7 +35,8 @@ impl<'a> InlineScript<'a> {
         let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
         let (position, dialect) = find_script_index_and_dialect(&words)?;
         let text = *words.get(position).filter(|text| text.len() <= MAX_BYTES)?;
-        let commands = find_commands(text, dialect, is_server_start_command).filter(|commands| !commands.is_empty())?;
+        let commands =
+            find_command_ranges(text, dialect, is_server_start_command).filter(|commands| !commands.is_empty())?;
         let (field, index) = position.checked_sub(command.len()).map_or(("command", position), |index| ("args", index));
         Some(Self { field, index, text, commands })
     }
@@ -72,8 +73,8 @@ fn is_shell(word: &str) -> bool {
 
 /// Returns true if a command starts a server, directly or through wrappers, so that appended arguments reach the
 /// server.
-fn is_server_start_command(words: &[Word]) -> bool {
-    let words: Vec<&str> = words.iter().map(|word| word.literal().unwrap_or_default()).collect();
+fn is_server_start_command(words: &[ShellWord]) -> bool {
+    let words: Vec<&str> = words.iter().map(|word| word.as_literal().unwrap_or_default()).collect();
     let Some(position) = words.iter().position(|word| is_server_program(word)) else { return false };
     let (before, command) = words.split_at(position);
     let is_run = before.first().is_none_or(|first| is_wrapper_that_runs_its_arguments(first))
@@ -84,11 +85,12 @@ fn is_server_start_command(words: &[Word]) -> bool {
 
 fn is_server_program(word: &str) -> bool {
     let name = base_name(word);
-    (is_server(name) && name.ends_with("-server")) || role_started_by_image_script(word) == Some(Role::Server)
+    (is_server_program_name(name) && name.ends_with("-server"))
+        || role_started_by_image_script(word) == Some(Role::Server)
 }
 
 fn is_wrapper_that_runs_its_arguments(program: &str) -> bool {
-    program == "exec" || program.ends_with("entrypoint.sh") || is_wrapper(base_name(program))
+    program == "exec" || program.ends_with("entrypoint.sh") || is_wrapper_program(base_name(program))
 }
 
 #[cfg(test)]

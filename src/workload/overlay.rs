@@ -11,7 +11,7 @@ use super::start::Startup;
 use super::start::concurrent_writers::find_probe_or_hook_that_may_read;
 use super::start::filesystem::ContainerMounts;
 use crate::kubernetes::{Seen, array_at, string_in_map, text_at};
-use crate::shell::{ANY_FILE, Dialect, Fragment, Pattern, Text};
+use crate::shell::{ANY_FILE, Dialect, ExpandedWordPart, PartialText, Pattern};
 
 /// The Pod template annotation that contains the overlay's configuration file, which the server reads last.
 pub const OVERLAY_ANNOTATION: &str = "plimsoll.dev/maxmemory-conf";
@@ -141,8 +141,8 @@ fn would_script_read_overlay(read_by_script: &str, config_file: &str) -> bool {
 /// Returns true if `glob` may match the folder that an overlay adds inside `config_folder`.
 fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
     let Some((within, name)) = glob.rsplit_once('/') else { return false };
-    let pattern = Pattern::new(&[Fragment::bare(name)], Dialect::Posix);
-    within == config_folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false)
+    let pattern = Pattern::new(&[ExpandedWordPart::from_unquoted_literal(name)], Dialect::Posix);
+    within == config_folder && pattern.matches(&PartialText::from(OVERLAY_FOLDER)) != Some(false)
 }
 
 /// Returns the path of the mounted file that the server loads last. It must be the same for all start commands.

@@ -110,7 +110,7 @@ pub(super) fn build_model_with_fallbacks(pod: &PodContext, startups: Vec<Startup
         workload.references = pod.inventory.list_needed_lookups();
     }
     if let Reading::Workload(workload) = &mut reading
-        && pod.meter.needs_shortcuts()
+        && pod.meter.fits_budget_only_with_shortcuts()
     {
         Arc::make_mut(workload).mark_config_assumed_for_budget_shortcuts();
     }
@@ -263,8 +263,8 @@ impl<'a> AnalysedContainer<'a> {
         if role.is_redis() && *redis_count > MAX_REDIS_CONTAINERS {
             role = Role::Unknown;
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
-                .because("the Pod has more than {} servers and Sentinels");
-            startup.process.unseen = Some(needs.with_own(&MAX_REDIS_CONTAINERS));
+                .with_reason_clause("the Pod has more than {} servers and Sentinels");
+            startup.process.unseen = Some(needs.with_unredacted_name(&MAX_REDIS_CONTAINERS));
         }
         let mut read = role.is_redis().then(|| read_server_config(&startup, role == Role::Sentinel));
         if role == Role::Server
@@ -355,10 +355,11 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
         return Fact::Set(1);
     };
     let needs = if replicas.as_str().is_some_and(is_template_placeholder) {
-        Needs::thing("the number that is filled in before it is applied").because("spec.replicas is a placeholder")
+        Needs::thing("the number that is filled in before it is applied")
+            .with_reason_clause("spec.replicas is a placeholder")
     } else {
         Needs::thing("a whole number in spec.replicas: Kubernetes refuses the current value")
-            .because("spec.replicas is not an integer, so Kubernetes rejects it")
+            .with_reason_clause("spec.replicas is not an integer, so Kubernetes rejects it")
     };
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }

@@ -87,9 +87,9 @@ fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
     if let Some(malformed) = containers.chain(&workload.pod_memory.malformed).next() {
         let needs = match malformed.wrong {
             Wrong::Open => Needs::thing("the amount that is filled in before it is applied")
-                .because("the request or limit is a placeholder"),
+                .with_reason_clause("the request or limit is a placeholder"),
             _ => Needs::thing("an amount of memory that Kubernetes takes")
-                .because("the request or limit is not a valid quantity"),
+                .with_reason_clause("the request or limit is not a valid quantity"),
         };
         facts.add_if_unknown(FactName::Memory, Some(&needs), &malformed.at);
     }
@@ -108,9 +108,9 @@ fn describe_number_written_as_string(probe: &Probe) -> Option<Needs> {
         NUMERIC_FIELDS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;
     let needs = Needs::thing("an integer in {}").with(Name::Directive(field.to_owned()));
     Some(match text.parse::<u32>() {
-        Ok(_) => needs.because("{} is the string \"{}\"; remove the quotes").with(text),
-        Err(_) if is_template_placeholder(text) => needs.because("{} is a placeholder"),
-        Err(_) => needs.because("{} is not an integer, so Kubernetes rejects it"),
+        Ok(_) => needs.with_reason_clause("{} is the string \"{}\"; remove the quotes").with(text),
+        Err(_) if is_template_placeholder(text) => needs.with_reason_clause("{} is a placeholder"),
+        Err(_) => needs.with_reason_clause("{} is not an integer, so Kubernetes rejects it"),
     })
 }
 

@@ -8,20 +8,20 @@ use std::collections::HashMap;
 use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{ErrorKind, Event, Marker, Options, Parser, ScalarStyle, ScanError, StrInput};
 
-use super::events::{Placed, position};
-use super::scalar::read_scalar;
+use super::events::{SpannedEvent, marker_to_position};
+use super::scalar::resolve_scalar;
 use super::span::Position;
 use super::tree::MAX_DEPTH;
 
 /// The bytes that anchors and aliases may copy, in addition to `COPIES_PER_BYTE` for each byte of the text.
-const MAX_COPIED: usize = 16 << 20;
+const MAX_COPIED_BYTES: usize = 16 << 20;
 const COPIES_PER_BYTE: usize = 16;
 /// The anchor ID that the parser gives to a node without an anchor.
 const NO_ANCHOR: usize = 0;
 
 /// The JSON values that were parsed from a YAML or JSON text.
 #[derive(Debug, Default)]
-pub(super) struct Built {
+pub(super) struct ParsedValues {
     /// The root value of each document.
     pub(super) values: Vec<Value>,
     /// True if a key replaced another, by a merge or as a duplicate.
@@ -32,132 +32,138 @@ pub(super) struct Built {
 
 /// The reason why a text is not YAML that kubectl accepts.
 #[derive(Debug)]
-pub(super) struct BuildError {
+pub(super) struct YamlParseError {
     pub(super) at: Position,
     pub(super) message: String,
 }
 
 /// Parses a YAML text into one JSON value for each document.
-pub(super) fn build(text: &str) -> Result<Built, BuildError> {
+pub(super) fn parse_yaml(text: &str) -> Result<ParsedValues, YamlParseError> {
     let mut options = Options::default();
     options.emit_comments = false;
-    let mut builder = Builder {
+    let mut builder = ValueBuilder {
         parser: Parser::new_from_str_with_options(text, options),
         fields: Vec::with_capacity(32),
         anchors: HashMap::new(),
         copied: 0,
-        max_copied: text.len().saturating_mul(COPIES_PER_BYTE).saturating_add(MAX_COPIED),
-        built: Built::default(),
+        max_copied: text.len().saturating_mul(COPIES_PER_BYTE).saturating_add(MAX_COPIED_BYTES),
+        built: ParsedValues::default(),
     };
     loop {
-        match builder.next()? {
+        match builder.next_event()? {
             (Event::StreamEnd, _) => return Ok(builder.built),
             (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
             event => {
-                let value = builder.node(event, 0)?;
+                let value = builder.parse_node(event, 0)?;
                 builder.built.values.push(value);
             }
         }
     }
 }
 
-struct Builder<'a> {
+struct ValueBuilder<'a> {
     parser: Parser<'a, StrInput<'a>>,
     /// The fields of all open mappings, so that each map is allocated once, at its final size.
     fields: Vec<(String, Value)>,
-    anchors: HashMap<usize, (Value, Size)>,
+    anchors: HashMap<usize, (Value, CopyCost)>,
     copied: usize,
     max_copied: usize,
-    built: Built,
+    built: ParsedValues,
 }
 
 /// The size and nesting depth of a value, which an alias copies.
 #[derive(Clone, Copy)]
-struct Size {
+struct CopyCost {
     bytes: usize,
     depth: usize,
 }
 
-impl<'a> Builder<'a> {
-    fn next(&mut self) -> Result<Placed<'a>, BuildError> {
+impl<'a> ValueBuilder<'a> {
+    fn next_event(&mut self) -> Result<SpannedEvent<'a>, YamlParseError> {
         match self.parser.next() {
             Some(Ok(event)) => Ok(event),
-            Some(Err(error)) => Err(BuildError::of_parser(&error)),
-            None => Err(BuildError { at: Position::START, message: "the document ends early".to_owned() }),
+            Some(Err(error)) => Err(YamlParseError::from_scan_error(&error)),
+            None => Err(YamlParseError { at: Position::START, message: "the document ends early".to_owned() }),
         }
     }
 
-    fn node(&mut self, (event, span): Placed<'a>, depth: usize) -> Result<Value, BuildError> {
+    fn parse_node(&mut self, (event, span): SpannedEvent<'a>, depth: usize) -> Result<Value, YamlParseError> {
         let at = span.start;
         let (value, anchor) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                (read_scalar(text, style, tag.as_deref()).map_err(|message| BuildError::new(at, message))?, anchor)
+            Event::Scalar(text, style, anchor, tag) => (
+                resolve_scalar(text, style, tag.as_deref()).map_err(|message| YamlParseError::new(at, message))?,
+                anchor,
+            ),
+            Event::MappingStart(..) | Event::SequenceStart(..) if depth >= MAX_DEPTH => {
+                return Err(nesting_too_deep_error(at));
             }
-            Event::MappingStart(..) | Event::SequenceStart(..) if depth >= MAX_DEPTH => return Err(too_deep(at)),
-            Event::MappingStart(_, anchor, _) => (self.mapping(depth + 1)?, anchor),
-            Event::SequenceStart(_, anchor, _) => (self.sequence(depth + 1)?, anchor),
-            Event::Alias(anchor) => return self.alias(anchor, at, depth),
-            _ => return Err(BuildError::new(at, "a value is missing")),
+            Event::MappingStart(_, anchor, _) => (self.parse_mapping(depth + 1)?, anchor),
+            Event::SequenceStart(_, anchor, _) => (self.parse_sequence(depth + 1)?, anchor),
+            Event::Alias(anchor) => return self.expand_alias(anchor, at, depth),
+            _ => return Err(YamlParseError::new(at, "a value is missing")),
         };
         if anchor != NO_ANCHOR {
-            let size = measure(&value);
-            self.charge(size, at)?;
+            let size = measure_copy_cost(&value);
+            self.count_copy_against_limit(size, at)?;
             self.anchors.insert(anchor, (value.clone(), size));
         }
         Ok(value)
     }
 
-    fn alias(&mut self, anchor_id: usize, at: Marker, depth: usize) -> Result<Value, BuildError> {
+    fn expand_alias(&mut self, anchor_id: usize, at: Marker, depth: usize) -> Result<Value, YamlParseError> {
         let Some((value, size)) = self.anchors.get(&anchor_id).cloned() else {
-            return Err(BuildError::new(at, "an alias to the value that contains it"));
+            return Err(YamlParseError::new(at, "an alias to the value that contains it"));
         };
         if depth + size.depth > MAX_DEPTH {
-            return Err(too_deep(at));
+            return Err(nesting_too_deep_error(at));
         }
-        self.charge(size, at)?;
+        self.count_copy_against_limit(size, at)?;
         Ok(value)
     }
 
-    fn charge(&mut self, size: Size, at: Marker) -> Result<(), BuildError> {
+    fn count_copy_against_limit(&mut self, size: CopyCost, at: Marker) -> Result<(), YamlParseError> {
         self.copied += size.bytes;
         if self.copied > self.max_copied {
-            return Err(BuildError::new(at, &format!("its aliases expand to more than {} MiB", self.max_copied >> 20)));
+            return Err(YamlParseError::new(
+                at,
+                &format!("its aliases expand to more than {} MiB", self.max_copied >> 20),
+            ));
         }
         Ok(())
     }
 
-    fn sequence(&mut self, depth: usize) -> Result<Value, BuildError> {
+    fn parse_sequence(&mut self, depth: usize) -> Result<Value, YamlParseError> {
         let mut items = Vec::new();
         loop {
-            match self.next()? {
+            match self.next_event()? {
                 (Event::SequenceEnd, _) => break,
-                event => items.push(self.node(event, depth)?),
+                event => items.push(self.parse_node(event, depth)?),
             }
         }
         items.shrink_to_fit();
         Ok(Value::Array(items))
     }
 
-    fn mapping(&mut self, depth: usize) -> Result<Value, BuildError> {
+    fn parse_mapping(&mut self, depth: usize) -> Result<Value, YamlParseError> {
         let start = self.fields.len();
         let mut has_merged = false;
         loop {
-            let key = self.next()?;
+            let key = self.next_event()?;
             let at = key.1.start;
             match &key.0 {
                 Event::MappingEnd => break,
                 Event::Scalar(text, ScalarStyle::Plain, _, None) if text == "<<" => {
-                    let merged = self.merged_fields(at, depth)?;
+                    let merged = self.parse_merge_key_value(at, depth)?;
                     if !has_merged {
-                        self.note_override(start, &merged, at);
+                        self.record_key_overridden_by_merge(start, &merged, at);
                     }
                     has_merged = true;
                     self.fields.extend(merged);
                 }
                 _ => {
-                    let key = self.key(key, depth)?;
-                    let value = self.next()?;
-                    let value = self.node(value, depth)?;
+                    let key = self.parse_key(key, depth)?;
+                    let value = self.next_event()?;
+                    let value = self.parse_node(value, depth)?;
                     self.fields.push((key, value));
                 }
             }
@@ -169,27 +175,27 @@ impl<'a> Builder<'a> {
         Ok(Value::Object(map))
     }
 
-    fn key(&mut self, event: Placed<'a>, depth: usize) -> Result<String, BuildError> {
+    fn parse_key(&mut self, event: SpannedEvent<'a>, depth: usize) -> Result<String, YamlParseError> {
         let at = event.1.start;
-        match self.node(event, depth)? {
+        match self.parse_node(event, depth)? {
             Value::String(key) => Ok(key),
             key @ (Value::Bool(_) | Value::Number(_)) => Ok(key.to_string()),
-            Value::Null => Err(BuildError::new(at, "a key is missing or null")),
-            Value::Array(_) | Value::Object(_) => Err(BuildError::new(at, "a list or mapping can't be a key")),
+            Value::Null => Err(YamlParseError::new(at, "a key is missing or null")),
+            Value::Array(_) | Value::Object(_) => Err(YamlParseError::new(at, "a list or mapping can't be a key")),
         }
     }
 
     /// Parses the value of a merge key (`<<`). If the value is a list of mappings, the first mapping with a key wins.
-    fn merged_fields(&mut self, at: Marker, depth: usize) -> Result<Map<String, Value>, BuildError> {
-        let value = self.next()?;
-        let sources = match self.node(value, depth)? {
+    fn parse_merge_key_value(&mut self, at: Marker, depth: usize) -> Result<Map<String, Value>, YamlParseError> {
+        let value = self.next_event()?;
+        let sources = match self.parse_node(value, depth)? {
             Value::Array(sources) => sources,
             source => vec![source],
         };
         let mut merged = Map::new();
         for source in sources {
             let Value::Object(source) = source else {
-                return Err(BuildError::new(at, "`<<` takes a mapping or a list of mappings"));
+                return Err(YamlParseError::new(at, "`<<` takes a mapping or a list of mappings"));
             };
             for (key, value) in source {
                 merged.entry(key).or_insert(value);
@@ -198,39 +204,39 @@ impl<'a> Builder<'a> {
         Ok(merged)
     }
 
-    fn note_override(&mut self, first_field_index: usize, merged: &Map<String, Value>, at: Marker) {
+    fn record_key_overridden_by_merge(&mut self, first_field_index: usize, merged: &Map<String, Value>, at: Marker) {
         let mut earlier_fields = self.fields.iter().skip(first_field_index);
         if let Some((key, _)) = earlier_fields.find(|(key, value)| merged.get(key).is_some_and(|other| other != value))
         {
-            self.built.overrides.push((position(at), key.clone()));
+            self.built.overrides.push((marker_to_position(at), key.clone()));
         }
     }
 }
 
-impl BuildError {
+impl YamlParseError {
     fn new(at: Marker, message: &str) -> Self {
-        Self { at: position(at), message: message.to_owned() }
+        Self { at: marker_to_position(at), message: message.to_owned() }
     }
 
-    fn of_parser(error: &ScanError) -> Self {
+    fn from_scan_error(error: &ScanError) -> Self {
         match error.kind() {
-            ErrorKind::RecursionLimitExceeded => too_deep(*error.marker()),
+            ErrorKind::RecursionLimitExceeded => nesting_too_deep_error(*error.marker()),
             ErrorKind::UnknownAnchor => Self::new(*error.marker(), "alias references unknown anchor"),
             _ => Self::new(*error.marker(), &error.info()),
         }
     }
 }
 
-fn too_deep(at: Marker) -> BuildError {
-    BuildError::new(at, &format!("it is nested more than {MAX_DEPTH} levels deep"))
+fn nesting_too_deep_error(at: Marker) -> YamlParseError {
+    YamlParseError::new(at, &format!("it is nested more than {MAX_DEPTH} levels deep"))
 }
 
-fn measure(value: &Value) -> Size {
-    let mut size = Size { bytes: size_of::<Value>() + value.as_str().map_or(0, str::len), depth: 0 };
+fn measure_copy_cost(value: &Value) -> CopyCost {
+    let mut size = CopyCost { bytes: size_of::<Value>() + value.as_str().map_or(0, str::len), depth: 0 };
     let items = value.as_array().into_iter().flatten().map(|item| (0, item));
     let fields = value.as_object().into_iter().flatten().map(|(key, value)| (size_of::<String>() + key.len(), value));
     for (key_bytes, child) in items.chain(fields) {
-        let child = measure(child);
+        let child = measure_copy_cost(child);
         size.bytes += key_bytes + child.bytes;
         size.depth = size.depth.max(child.depth + 1);
     }

@@ -50,7 +50,7 @@ impl Diagnostic {
     }
 
     /// Writes the diagnostic, with a label such as `warning: ` after the file location.
-    fn write(&self, formatter: &mut fmt::Formatter<'_>, label: &str) -> fmt::Result {
+    fn write_with_label(&self, formatter: &mut fmt::Formatter<'_>, label: &str) -> fmt::Result {
         match (&self.file, self.span) {
             (Some(file), Some(span)) => write!(formatter, "{}: ", Location { file: Arc::clone(file), span })?,
             (Some(file), None) => write!(formatter, "{file}: ")?,
@@ -68,7 +68,7 @@ impl Diagnostic {
 impl fmt::Display for Diagnostic {
     /// Writes `file:line:column: path: message; help`, and omits the parts that are unknown.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(formatter, "")
+        self.write_with_label(formatter, "")
     }
 }
 
@@ -80,7 +80,7 @@ pub struct Warning(pub Diagnostic);
 
 impl fmt::Display for Warning {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.write(formatter, "warning: ")
+        self.0.write_with_label(formatter, "warning: ")
     }
 }
 
@@ -112,7 +112,7 @@ mod tests {
     fn formats_like_a_compiler_diagnostic() {
         let diagnostic = Diagnostic::new(Path::root("spec").key("mode"), "is empty").with_help("write a word");
         assert_eq!(diagnostic.to_string(), "spec.mode: is empty; write a word");
-        let span = Span::at(Position { line: 3, column: 5, byte: 20 });
+        let span = Span::empty_at(Position { line: 3, column: 5, byte: 20 });
         let located = diagnostic.with_location(&Arc::from("a.yaml"), span);
         assert_eq!(located.to_string(), "a.yaml:3:5: spec.mode: is empty; write a word");
         assert_eq!(Warning(located).to_string(), "a.yaml:3:5: warning: spec.mode: is empty; write a word");

@@ -5,30 +5,30 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::diagnostic::Diagnostic;
-use super::locate::{Wanted, find_spans};
-use super::misread::find_tags;
-use super::parse::read_part;
-use super::part::{Part, split_parts};
+use super::locate::{SpanQuery, find_spans};
+use super::misread::find_values_parsed_as_tags;
+use super::parse::parse_document;
+use super::part::{DocumentRange, split_documents};
 use super::path::Path;
 
 /// One object that was parsed from a file, with the source text of the file.
 #[derive(Debug)]
-pub(crate) struct Document {
+pub(crate) struct ObjectWithSource {
     pub(crate) value: Value,
     /// A diagnostic for each unquoted value that starts with `!`, which YAML parses as a tag.
-    pub(crate) misread: Vec<Diagnostic>,
+    pub(crate) tag_diagnostics: Vec<Diagnostic>,
     file: Arc<str>,
     text: Arc<str>,
-    part: Part,
+    document_range: DocumentRange,
     /// The path of the object in its YAML document, such as `items[3]` in a `List`.
-    above: Path,
+    path_in_document: Path,
 }
 
 /// The objects of a file, with the errors and notes from parsing it.
 #[derive(Debug, Default)]
-pub(crate) struct Documents {
+pub(crate) struct ParsedObjects {
     /// The objects, with each `List` replaced by its items. Empty documents are omitted.
-    pub(crate) objects: Vec<Document>,
+    pub(crate) objects: Vec<ObjectWithSource>,
     /// The errors of the documents that could not be parsed.
     pub(crate) errors: Vec<Diagnostic>,
     /// Notes on values that are ignored, such as the first value of a duplicate key.
@@ -36,47 +36,54 @@ pub(crate) struct Documents {
 }
 
 /// Parses all documents of a file. `file` is the file name for diagnostics.
-pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
+pub(crate) fn parse_objects(file: &str, text: &str) -> ParsedObjects {
     let (file, text): (Arc<str>, Arc<str>) = (Arc::from(file), Arc::from(text));
-    let mut documents = Documents::default();
-    for part in split_parts(text.as_bytes()) {
-        let parsed = read_part(&file, text.as_bytes(), part);
+    let mut documents = ParsedObjects::default();
+    for part in split_documents(text.as_bytes()) {
+        let parsed = parse_document(&file, text.as_bytes(), part);
         documents.notes.extend(parsed.notes);
         if parsed.items.is_empty() {
             documents.errors.extend(parsed.errors);
             continue;
         }
-        let tags = find_tags(text.get(part.start..part.end).unwrap_or_default());
+        let tags = find_values_parsed_as_tags(text.get(part.start..part.end).unwrap_or_default());
         let intended_texts: Vec<(Path, String)> =
-            tags.iter().filter_map(|tag| Some((tag.path.clone(), tag.meant.clone()?))).collect();
-        let misread: Vec<Diagnostic> = tags.into_iter().map(|tag| tag.placed_in(&file, part)).collect();
+            tags.iter().filter_map(|tag| Some((tag.path.clone(), tag.intended_text.clone()?))).collect();
+        let misread: Vec<Diagnostic> = tags.into_iter().map(|tag| tag.into_diagnostic(&file, part)).collect();
         for item in parsed.items {
             let (file, text, above) = (Arc::clone(&file), Arc::clone(&text), item.path);
-            let misread = misread.iter().filter_map(|diagnostic| diagnostic.below(&above)).collect();
-            let mut document = Document { value: item.value, misread, file, text, part, path_in_document: above };
-            document.take_as_meant(&intended_texts);
+            let misread = misread.iter().filter_map(|diagnostic| diagnostic.relative_to_object(&above)).collect();
+            let mut document = ObjectWithSource {
+                value: item.value,
+                tag_diagnostics: misread,
+                file,
+                text,
+                document_range: part,
+                path_in_document: above,
+            };
+            document.restore_text_parsed_as_tags(&intended_texts);
             documents.objects.push(document);
         }
     }
     documents
 }
 
-impl Document {
+impl ObjectWithSource {
     /// Replaces each value that YAML parsed as a tag with the text that the author intended, such as `!has(x)`.
-    fn take_as_meant(&mut self, intended_texts: &[(Path, String)]) {
+    fn restore_text_parsed_as_tags(&mut self, intended_texts: &[(Path, String)]) {
         for (path, text) in intended_texts {
-            let Some(path) = path.below(&self.above) else { continue };
-            if let Some(value) = path.find_mut(&mut self.value) {
+            let Some(path) = path.strip_prefix(&self.path_in_document) else { continue };
+            if let Some(value) = path.find_value_mut(&mut self.value) {
                 *value = text.as_str().into();
             }
         }
     }
 
     /// Adds the file and the span to each diagnostic that has no span, and sorts the diagnostics by line.
-    pub(crate) fn with_spans(&self, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        let queries: Vec<Wanted> =
-            diagnostics.iter().map(|diagnostic| Wanted::new(&self.above, &diagnostic.path)).collect();
-        let spans = find_spans(self.text.as_bytes(), self.part, &queries);
+    pub(crate) fn locate_diagnostics(&self, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
+        let queries: Vec<SpanQuery> =
+            diagnostics.iter().map(|diagnostic| SpanQuery::new(&self.path_in_document, &diagnostic.path)).collect();
+        let spans = find_spans(self.text.as_bytes(), self.document_range, &queries);
         for (diagnostic, span) in diagnostics.iter_mut().zip(spans) {
             if diagnostic.span.is_none() {
                 (diagnostic.file, diagnostic.span) = (Some(Arc::clone(&self.file)), Some(span));
@@ -89,8 +96,8 @@ impl Document {
 
 impl Diagnostic {
     /// Returns the diagnostic with its path relative to `object_path`; `None` if the path is outside that object.
-    fn below(&self, object_path: &Path) -> Option<Self> {
-        let path = self.path.below(object_path)?;
+    fn relative_to_object(&self, object_path: &Path) -> Option<Self> {
+        let path = self.path.strip_prefix(object_path)?;
         Some(Self { path, ..self.clone() })
     }
 }
@@ -100,16 +107,16 @@ mod tests {
     use super::*;
 
     /// Parses a text that must contain exactly one object.
-    fn parse_single_object(text: &str) -> Document {
-        let mut documents = read_documents("x.yaml", text);
+    fn parse_single_object(text: &str) -> ObjectWithSource {
+        let mut documents = parse_objects("x.yaml", text);
         assert_eq!(documents.errors, []);
         assert_eq!(documents.objects.len(), 1);
         documents.objects.remove(0)
     }
 
     /// Returns the span of the field at `path`, as `line:column-line:column`.
-    fn format_span(document: &Document, path: &Path) -> String {
-        let placed = document.with_spans(vec![Diagnostic::new(path.clone(), "")]);
+    fn format_span(document: &ObjectWithSource, path: &Path) -> String {
+        let placed = document.locate_diagnostics(vec![Diagnostic::new(path.clone(), "")]);
         let span = placed[0].span.unwrap();
         format!("{}:{}-{}:{}", span.start.line, span.start.column, span.end.line, span.end.column)
     }
@@ -117,7 +124,7 @@ mod tests {
     #[test]
     fn finds_the_span_of_every_key_and_item() {
         let text = "a: 1\nb:\n  c: [x,\n    z]\n  d: {e: null, f: true}\n---\n---\ng: 0.5\n";
-        let documents = read_documents("x.yaml", text).objects;
+        let documents = parse_objects("x.yaml", text).objects;
         assert_eq!(documents.len(), 2);
         let first = &documents[0];
         assert_eq!(first.value, serde_json::json!({"a": 1, "b": {"c": ["x", "z"], "d": {"e": null, "f": true}}}));
@@ -128,7 +135,7 @@ mod tests {
         assert_eq!(format_span(first, &b.key("d").key("f")), "5:19-5:23");
         assert_eq!(format_span(first, &b.key("d").key("absent")), "5:3-5:24", "the nearest place above");
         assert_eq!(format_span(&documents[1], &Path::root("g")), "8:4-8:7");
-        let placed = documents[1].with_spans(vec![Diagnostic::new(Path::root("g"), "")]);
+        let placed = documents[1].locate_diagnostics(vec![Diagnostic::new(Path::root("g"), "")]);
         let span = placed[0].span.unwrap();
         assert_eq!(text.get(span.start.byte..span.end.byte), Some("0.5"));
     }
@@ -136,8 +143,8 @@ mod tests {
     /// Asserts the printed errors, notes and tag diagnostics of `text`.
     #[track_caller]
     fn assert_diagnostics(text: &str, expected: &[&str]) {
-        let documents = read_documents("x.yaml", text);
-        let misread = documents.objects.iter().flat_map(|object| &object.misread);
+        let documents = parse_objects("x.yaml", text);
+        let misread = documents.objects.iter().flat_map(|object| &object.tag_diagnostics);
         let reported: Vec<String> =
             documents.errors.iter().chain(&documents.notes).chain(misread).map(ToString::to_string).collect();
         assert_eq!(reported, expected);
@@ -151,7 +158,7 @@ mod tests {
                 "x.yaml:3:11: b.x: key `x` is duplicated in this mapping; first on line 3; the last one counts, as in kubectl",
             ],
         );
-        let broken = read_documents("x.yaml", "b: {c: 1, c: 2}\nd: *nope\n").errors;
+        let broken = parse_objects("x.yaml", "b: {c: 1, c: 2}\nd: *nope\n").errors;
         let places = broken.iter().map(|error| error.span.unwrap().start);
         assert_eq!(places.map(|start| (start.line, start.column)).collect::<Vec<_>>(), [(2, 4)], "{broken:?}");
         assert_diagnostics(
@@ -168,7 +175,7 @@ mod tests {
                 "x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1; the last one counts, as in kubectl",
             ],
         );
-        assert_eq!(read_documents("x.yaml", "a: 1\na: 2\n").objects[0].value["a"], 2);
+        assert_eq!(parse_objects("x.yaml", "a: 1\na: 2\n").objects[0].value["a"], 2);
     }
 
     #[test]
@@ -194,7 +201,7 @@ mod tests {
         let document = parse_single_object(text);
         let value = document.value["b"]["a"].as_str().unwrap();
         let before = value.split("mark").next().unwrap().chars().count();
-        let found = format_span(&document, &Path::root("b").key("a").character(before));
+        let found = format_span(&document, &Path::root("b").key("a").at_character(before));
         assert_eq!(found.split('-').next(), Some(expected), "{text}");
     }
 
@@ -212,19 +219,19 @@ mod tests {
     #[test]
     fn splits_lists_into_their_items() {
         let text = "apiVersion: v1\nkind: List\nitems:\n- kind: A\n- kind: B\n  spec: {c: !d}\n";
-        let objects = read_documents("x.yaml", text).objects;
+        let objects = parse_objects("x.yaml", text).objects;
         assert_eq!(objects.len(), 2);
         assert_eq!(objects[1].value["kind"], "B");
         assert_eq!(format_span(&objects[1], &Path::root("spec").key("c")).split(':').next(), Some("6"));
-        assert_eq!(objects[1].misread[0].path.to_string(), "spec.c");
-        assert!(objects[0].misread.is_empty());
+        assert_eq!(objects[1].tag_diagnostics[0].path.to_string(), "spec.c");
+        assert!(objects[0].tag_diagnostics.is_empty());
         let typed = parse_single_object("apiVersion: g/v1\nkind: AList\nitems: [{spec: 1}]\n");
         assert_eq!(typed.value, serde_json::json!({"spec": 1, "kind": "A", "apiVersion": "g/v1"}));
     }
 
     #[test]
     fn explains_syntax_errors_in_plain_language() {
-        let first_error = |text: &str| read_documents("x.yaml", text).errors[0].to_string();
+        let first_error = |text: &str| parse_objects("x.yaml", text).errors[0].to_string();
         let quote = "put the expression in quotes, or write it as a block after `|`";
         assert!(first_error("a:\n- expression: x ? y : z\n").ends_with(quote));
         assert!(
@@ -249,7 +256,7 @@ mod tests {
 
     #[test]
     fn parses_the_documents_after_an_invalid_one() {
-        let documents = read_documents("x.yaml", "a: [\n---\nb: 1\n");
+        let documents = parse_objects("x.yaml", "a: [\n---\nb: 1\n");
         assert_eq!((documents.errors.len(), documents.objects.len()), (1, 1));
     }
 }

@@ -39,13 +39,13 @@ pub(crate) enum DecodeError {
 
 /// The characters of Windows-1252 from 0x80 to 0x9F. The five unused bytes map to private-use characters, because YAML
 /// does not allow control characters.
-const WINDOWS: [char; 32] = [
+const WINDOWS_1252_CHARACTERS: [char; 32] = [
     '€', '\u{F781}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{F78D}', 'Ž', '\u{F78F}', '\u{F790}',
     '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{F79D}', 'ž', 'Ÿ',
 ];
 
 /// Decodes a file. A leading byte order mark is not part of the text.
-pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<(String, Encoding), DecodeError> {
+pub(crate) fn decode_file(mut bytes: Vec<u8>) -> Result<(String, Encoding), DecodeError> {
     match bytes.as_slice() {
         [0xFF, 0xFE, 0, 0, ..] | [0, 0, 0xFE, 0xFF, ..] => Err(DecodeError::Utf32),
         [0xFF, 0xFE, rest @ ..] => Ok((decode_utf16(rest, u16::from_le_bytes)?, Encoding::Utf16Le)),
@@ -61,26 +61,26 @@ pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<(String, Encoding), DecodeErr
         }
         _ => match String::from_utf8(bytes) {
             Ok(text) => Ok((text, Encoding::Utf8)),
-            Err(error) => decode_invalid(error.as_bytes()),
+            Err(error) => decode_invalid_utf8(error.as_bytes()),
         },
     }
 }
 
 /// Encodes a text in the encoding that [`decode_file`] detected; `None` if the encoding can't represent the text.
-pub(crate) fn encode(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
+pub(crate) fn encode_file(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
     let units = std::iter::once(0xFEFF).chain(text.encode_utf16());
     match encoding {
         Encoding::Utf8 => Some(text.as_bytes().to_vec()),
         Encoding::Utf8Bom => Some(["\u{FEFF}", text].concat().into_bytes()),
         Encoding::Utf16Le => Some(units.flat_map(u16::to_le_bytes).collect()),
         Encoding::Utf16Be => Some(units.flat_map(u16::to_be_bytes).collect()),
-        Encoding::Latin1 => text.chars().map(to_latin1).collect(),
+        Encoding::Latin1 => text.chars().map(encode_latin1_character).collect(),
         Encoding::Mixed => None,
     }
 }
 
 /// Returns a warning for the first byte outside a comment that is not UTF-8, because kubectl silently replaces it.
-pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
+pub(crate) fn warn_about_invalid_utf8(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
     if !matches!(encoding, Encoding::Latin1 | Encoding::Mixed) {
         return None;
     }
@@ -91,10 +91,10 @@ pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) ->
             code.find(|letter: char| letter == '\u{FFFD}' || (encoding == Encoding::Latin1 && !letter.is_ascii()));
         if let Some(before) = invalid_offset.and_then(|at| code.get(..at)) {
             let note = Diagnostic::of_file(file, "this character is not UTF-8, so kubectl replaces it with U+FFFD");
-            let span = Span::at(start.after(before));
+            let span = Span::empty_at(start.advanced_past(before));
             return Some(note.with_help("save the file as UTF-8").with_location(&Arc::from(file), span));
         }
-        start = start.after(line);
+        start = start.advanced_past(line);
     }
     None
 }
@@ -111,26 +111,26 @@ fn decode_utf16(bytes: &[u8], to_code_unit: fn([u8; 2]) -> u16) -> Result<String
     if rest.is_empty() { Ok(text) } else { Err(DecodeError::BrokenUtf16(text.split('\n').count())) }
 }
 
-fn decode_invalid(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
+fn decode_invalid_utf8(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
     if bytes.contains(&0) {
         return Err(DecodeError::Binary);
     }
     if bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii()) {
-        return Ok((bytes.iter().copied().map(from_latin1).collect(), Encoding::Latin1));
+        return Ok((bytes.iter().copied().map(decode_latin1_byte).collect(), Encoding::Latin1));
     }
     Ok((String::from_utf8_lossy(bytes).into_owned(), Encoding::Mixed))
 }
 
-fn from_latin1(byte: u8) -> char {
-    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS.get(usize::from(index)));
+fn decode_latin1_byte(byte: u8) -> char {
+    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS_1252_CHARACTERS.get(usize::from(index)));
     special.copied().unwrap_or(char::from(byte))
 }
 
-fn to_latin1(character: char) -> Option<u8> {
+fn encode_latin1_character(character: char) -> Option<u8> {
     match u8::try_from(character) {
         Ok(0x80..=0x9F) => None,
         Ok(byte) => Some(byte),
-        Err(_) => (0x80..=0x9F).find(|byte| from_latin1(*byte) == character),
+        Err(_) => (0x80..=0x9F).find(|byte| decode_latin1_byte(*byte) == character),
     }
 }
 
@@ -153,26 +153,26 @@ mod tests {
     fn round_trips_every_encoding() {
         let text = "# Größe – 1 €\r\na: b\n";
         for encoding in [Encoding::Utf8, Encoding::Utf8Bom, Encoding::Utf16Le, Encoding::Utf16Be, Encoding::Latin1] {
-            let bytes = encode(text, encoding).unwrap();
-            assert_eq!(decode(bytes), Ok((text.to_owned(), encoding)));
+            let bytes = encode_file(text, encoding).unwrap();
+            assert_eq!(decode_file(bytes), Ok((text.to_owned(), encoding)));
         }
         let all: Vec<u8> = (1..=255).flat_map(|byte| [byte, b' ']).collect();
-        let (text, encoding) = decode(all.clone()).unwrap();
-        assert_eq!(encode(&text, encoding), Some(all));
-        assert_eq!(encode("→", Encoding::Latin1), None);
+        let (text, encoding) = decode_file(all.clone()).unwrap();
+        assert_eq!(encode_file(&text, encoding), Some(all));
+        assert_eq!(encode_file("→", Encoding::Latin1), None);
     }
 
     #[test]
     fn invalid_bytes_beside_utf8_are_replaced_and_never_written_back() {
-        assert_eq!(decode(b"\xC3\xA9 \xE9".to_vec()), Ok(("é \u{FFFD}".to_owned(), Encoding::Mixed)));
-        assert_eq!(encode("a", Encoding::Mixed), None);
+        assert_eq!(decode_file(b"\xC3\xA9 \xE9".to_vec()), Ok(("é \u{FFFD}".to_owned(), Encoding::Mixed)));
+        assert_eq!(encode_file("a", Encoding::Mixed), None);
     }
 
     #[test]
     fn reports_unsupported_encodings() {
-        assert_eq!(decode(b"a\0:\0".to_vec()), Err(DecodeError::Utf16WithoutMark));
-        assert_eq!(decode(b"\xFF\xFE\0\0a\0\0\0".to_vec()), Err(DecodeError::Utf32));
-        assert_eq!(decode(b"\xFF\xFEa\0\n\0b".to_vec()), Err(DecodeError::BrokenUtf16(2)));
-        assert_eq!(decode(b"\x89PNG\0".to_vec()), Err(DecodeError::Binary));
+        assert_eq!(decode_file(b"a\0:\0".to_vec()), Err(DecodeError::Utf16WithoutMark));
+        assert_eq!(decode_file(b"\xFF\xFE\0\0a\0\0\0".to_vec()), Err(DecodeError::Utf32));
+        assert_eq!(decode_file(b"\xFF\xFEa\0\n\0b".to_vec()), Err(DecodeError::BrokenUtf16(2)));
+        assert_eq!(decode_file(b"\x89PNG\0".to_vec()), Err(DecodeError::Binary));
     }
 }

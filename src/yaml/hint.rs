@@ -1,14 +1,14 @@
 //! Suggests the known name that is closest to a misspelt name.
 
 /// Returns `; did you mean …?` if one of `names` is similar to `input`. Otherwise lists `names` if there are few.
-pub(crate) fn hint(input: &str, names: &[&str]) -> String {
+pub(crate) fn format_name_suggestion(input: &str, names: &[&str]) -> String {
     const FEW: usize = 12;
-    hint_within(FEW, input, names)
+    format_name_suggestion_with_limit(FEW, input, names)
 }
 
 /// Works like [`format_name_suggestion`], but lists the names only if there are at most `max_listed`.
-pub(crate) fn hint_within(max_listed: usize, input: &str, names: &[&str]) -> String {
-    match find_near(input, names) {
+pub(crate) fn format_name_suggestion_with_limit(max_listed: usize, input: &str, names: &[&str]) -> String {
+    match find_similar_name(input, names) {
         Some(name) => format!("; did you mean `{name}`?"),
         None if names.is_empty() => String::new(),
         None if names.len() <= max_listed => format!("; write one of {}", names.join(", ")),
@@ -17,14 +17,14 @@ pub(crate) fn hint_within(max_listed: usize, input: &str, names: &[&str]) -> Str
 }
 
 /// Returns the name that is most similar to `input`; `None` if no name is similar enough.
-pub(crate) fn find_near<'a>(input: &str, names: &[&'a str]) -> Option<&'a str> {
+pub(crate) fn find_similar_name<'a>(input: &str, names: &[&'a str]) -> Option<&'a str> {
     const NEAR: f32 = 0.7;
     similar::get_close_matches(input, names, 1, NEAR).first().copied()
 }
 
 /// Returns the name that `input` misspells by letter case or by one typo (two in a long name). Returns `None` if
 /// `input` is itself one of `names`.
-pub(crate) fn find_misspelt<'a>(input: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn find_correct_spelling<'a>(input: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     const LONG: usize = 8;
     let mut nearest: Option<(usize, &str)> = None;
     for name in names {
@@ -35,7 +35,7 @@ pub(crate) fn find_misspelt<'a>(input: &str, names: impl IntoIterator<Item = &'a
         if name.len().abs_diff(input.len()) > allowed {
             continue;
         }
-        let typos = count_slips(input.as_bytes(), name.as_bytes(), allowed);
+        let typos = count_typos(input.as_bytes(), name.as_bytes(), allowed);
         if typos <= allowed && nearest.is_none_or(|(fewest, _)| typos < fewest) {
             nearest = Some((typos, name));
         }
@@ -44,22 +44,22 @@ pub(crate) fn find_misspelt<'a>(input: &str, names: impl IntoIterator<Item = &'a
 }
 
 /// Counts the letters that are added, dropped, replaced or swapped, ignoring case. Stops counting above `max_typos`.
-fn count_slips(first: &[u8], second: &[u8], max_typos: usize) -> usize {
+fn count_typos(first: &[u8], second: &[u8], max_typos: usize) -> usize {
     match (first, second) {
         ([], rest) | (rest, []) => rest.len(),
-        ([a, first @ ..], [b, second @ ..]) if a.eq_ignore_ascii_case(b) => count_slips(first, second, max_typos),
+        ([a, first @ ..], [b, second @ ..]) if a.eq_ignore_ascii_case(b) => count_typos(first, second, max_typos),
         _ if max_typos == 0 => 1,
         ([a, first_rest @ ..], [b, second_rest @ ..]) => {
             let swapped = first_rest.strip_prefix(&[*b]).zip(second_rest.strip_prefix(&[*a]));
             let options =
                 [(first_rest, second), (first, second_rest), (first_rest, second_rest)].into_iter().chain(swapped);
-            1 + options.map(|(first, second)| count_slips(first, second, max_typos - 1)).min().unwrap_or(max_typos)
+            1 + options.map(|(first, second)| count_typos(first, second, max_typos - 1)).min().unwrap_or(max_typos)
         }
     }
 }
 
 /// Describes the first character that is invisible or looks like a space, but that YAML does not treat as white space.
-pub(crate) fn find_invisible(text: &str) -> Option<String> {
+pub(crate) fn describe_invisible_character(text: &str) -> Option<String> {
     let invisible = text.chars().find(|letter| {
         let has_no_width = matches!(letter, '\u{AD}' | '\u{200B}'..='\u{200F}' | '\u{2060}' | '\u{FEFF}');
         has_no_width || (letter.is_whitespace() && !letter.is_ascii())
@@ -80,17 +80,20 @@ mod tests {
     fn distinguishes_typos_from_other_names() {
         let names = ["List", "Pod", "Service", "StatefulSet", "PersistentVolumeClaim"];
         for (found, meant) in [("Lsit", "List"), ("list", "List"), ("Pods", "Pod"), ("Statefullsets", "StatefulSet")] {
-            assert_eq!(find_misspelt(found, names), Some(meant));
+            assert_eq!(find_correct_spelling(found, names), Some(meant));
         }
         for other in ["Pod", "Node", "Secret", "ServiceAccount", "PersistentVolume", ""] {
-            assert_eq!(find_misspelt(other, names), None, "{other}");
+            assert_eq!(find_correct_spelling(other, names), None, "{other}");
         }
     }
 
     #[test]
     fn suggests_the_most_similar_name() {
-        assert_eq!(hint("maxmemory-mising", &["maxmemory-missing", "x"]), "; did you mean `maxmemory-missing`?");
-        assert_eq!(hint("strict", &["baseline", "cache"]), "; write one of baseline, cache");
-        assert_eq!(hint("custom/a/b", &[]), "");
+        assert_eq!(
+            format_name_suggestion("maxmemory-mising", &["maxmemory-missing", "x"]),
+            "; did you mean `maxmemory-missing`?"
+        );
+        assert_eq!(format_name_suggestion("strict", &["baseline", "cache"]), "; write one of baseline, cache");
+        assert_eq!(format_name_suggestion("custom/a/b", &[]), "");
     }
 }

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use memchr::memmem;
 use serde_json::{Value, json};
 
-use super::parse::read_part;
-use super::part::{Part, split_parts};
+use super::parse::parse_document;
+use super::part::{DocumentRange, split_documents};
 use super::path::Path;
 use super::span::Position;
 
 /// The most bytes outside the items. A text with more is assumed to contain other objects besides `List`s.
-const MAX_OUTLINE: usize = 64 << 10;
-const JSON_KEY: &[u8] = b"\"items\":";
+const MAX_OUTLINE_BYTES: usize = 64 << 10;
+const JSON_ITEMS_KEY: &[u8] = b"\"items\":";
 
 /// A document of the kind `List`.
 #[derive(Debug, Default)]
@@ -45,24 +45,24 @@ pub(crate) struct ItemRange {
 /// A scanner that finds the items of `List`s line by line, because the text may be too large to keep in memory.
 pub(crate) struct ListScanner {
     at: Position,
-    state: State,
+    state: ListScanState,
     outline: Vec<u8>,
     lists: Vec<ScannedList>,
 }
 
 #[derive(Clone, Copy)]
-enum State {
+enum ListScanState {
     Outline,
     /// Inside a YAML block sequence, with the indentation of its dashes once that is known.
     Block(Option<usize>),
     /// Inside a JSON array, after the `[` or a comma.
     BeforeObject,
-    InObject(Nesting),
+    InObject(JsonNesting),
     AfterObject,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Nesting {
+struct JsonNesting {
     depth: usize,
     is_quoted: bool,
     is_escaped: bool,
@@ -71,20 +71,20 @@ struct Nesting {
 impl ListScanner {
     /// Creates a scanner at `start`, which must be the start of a line.
     pub(crate) fn new(start: Position) -> Self {
-        Self { at: start, state: State::Outline, outline: Vec::new(), lists: Vec::new() }
+        Self { at: start, state: ListScanState::Outline, outline: Vec::new(), lists: Vec::new() }
     }
 
     /// Scans the next line, or the next piece of a long line. Returns `None` if the text has anything but `List`s.
-    pub(crate) fn add(&mut self, mut line: &[u8]) -> Option<()> {
+    pub(crate) fn scan_line(&mut self, mut line: &[u8]) -> Option<()> {
         while !line.is_empty() {
             let length = match self.state {
-                State::Outline => self.scan_outline(line)?,
-                State::Block(dashes) => self.scan_block(line, dashes)?,
-                State::BeforeObject | State::AfterObject => self.scan_gap(line)?,
-                State::InObject(nesting) => self.scan_object(line, nesting),
+                ListScanState::Outline => self.scan_outside_items(line)?,
+                ListScanState::Block(dashes) => self.scan_yaml_item_line(line, dashes)?,
+                ListScanState::BeforeObject | ListScanState::AfterObject => self.scan_between_json_items(line)?,
+                ListScanState::InObject(nesting) => self.scan_json_item(line, nesting),
             };
             let (scanned, rest) = line.split_at_checked(length)?;
-            self.advance(scanned);
+            self.advance_position(scanned);
             line = rest;
         }
         Some(())
@@ -92,22 +92,23 @@ impl ListScanner {
 
     /// Returns the `List`s; `None` unless parsing the text around the items gives exactly one placeholder for each
     /// `List`.
-    pub(crate) fn finish(mut self) -> Option<Vec<ScannedList>> {
+    pub(crate) fn into_verified_lists(mut self) -> Option<Vec<ScannedList>> {
         let (mut confirmed, mut end) = (0, 0);
-        for part in split_parts(&self.outline) {
-            let parsed = read_part(&Arc::from(""), &self.outline, part);
+        for part in split_documents(&self.outline) {
+            let parsed = parse_document(&Arc::from(""), &self.outline, part);
             if part.start != end || !parsed.errors.is_empty() || !parsed.notes.is_empty() {
                 return None;
             }
             end = part.end;
             match parsed.items.as_slice() {
                 [] => continue,
-                [item] if item.value == marker(confirmed) && item.path == Path::root("items").index(0) => {}
+                [item]
+                    if item.value == make_placeholder_item(confirmed) && item.path == Path::root("items").index(0) => {}
                 _ => return None,
             }
             let list = self.lists.get_mut(confirmed)?;
             list.line = part.line + list.hidden_lines;
-            list.first_line = Part { line: list.line, ..part }.first_line(&self.outline);
+            list.first_line = DocumentRange { line: list.line, ..part }.first_content_line(&self.outline);
             confirmed += 1;
         }
         (confirmed == self.lists.len()).then_some(self.lists)
@@ -115,18 +116,22 @@ impl ListScanner {
 
     /// Scans text outside the items. Returns the number of bytes consumed, like the other `scan_` methods for one
     /// state.
-    fn scan_outline(&mut self, line: &[u8]) -> Option<usize> {
-        let array = find_array(line);
+    fn scan_outside_items(&mut self, line: &[u8]) -> Option<usize> {
+        let array = find_json_items_start(line);
         let taken = line.get(..array.unwrap_or(line.len()))?;
-        if self.outline.len() + taken.len() > MAX_OUTLINE {
+        if self.outline.len() + taken.len() > MAX_OUTLINE_BYTES {
             return None;
         }
         if array.is_some() {
-            self.begin_list(taken, &marker(self.lists.len()).to_string(), Path::default())?;
-            self.state = State::BeforeObject;
+            self.begin_list(taken, &make_placeholder_item(self.lists.len()).to_string(), Path::default())?;
+            self.state = ListScanState::BeforeObject;
         } else if self.at.column == 1 && line.trim_ascii_end() == b"items:" {
-            self.begin_list(taken, &format!("- {}\n", marker(self.lists.len())), Path::default().index(0))?;
-            self.state = State::Block(None);
+            self.begin_list(
+                taken,
+                &format!("- {}\n", make_placeholder_item(self.lists.len())),
+                Path::default().index(0),
+            )?;
+            self.state = ListScanState::Block(None);
         } else {
             self.outline.extend(taken);
         }
@@ -141,7 +146,7 @@ impl ListScanner {
         Some(())
     }
 
-    fn scan_block(&mut self, line: &[u8], dash_indent: Option<usize>) -> Option<usize> {
+    fn scan_yaml_item_line(&mut self, line: &[u8], dash_indent: Option<usize>) -> Option<usize> {
         let content = line.trim_ascii_start();
         let indent = line.len() - content.len();
         let is_below = dash_indent.is_some_and(|dash_indent| indent > dash_indent);
@@ -149,43 +154,43 @@ impl ListScanner {
             _ if is_below || self.at.column > 1 => {}
             [] | [b'#', ..] => {}
             [b'-', b' ' | b'\r' | b'\n', ..] if dash_indent.is_none_or(|dash_indent| dash_indent == indent) => {
-                self.state = State::Block(Some(indent));
+                self.state = ListScanState::Block(Some(indent));
                 self.begin_item();
             }
             _ => {
-                self.state = State::Outline;
+                self.state = ListScanState::Outline;
                 return (dash_indent.is_some() && indent == 0).then_some(0);
             }
         }
-        self.extend_item(line.len());
+        self.extend_current_item(line.len());
         Some(line.len())
     }
 
-    fn scan_gap(&mut self, line: &[u8]) -> Option<usize> {
+    fn scan_between_json_items(&mut self, line: &[u8]) -> Option<usize> {
         match (self.state, line.first()?) {
             (_, b' ' | b'\t' | b'\r' | b'\n') => Some(1),
-            (State::AfterObject, b',') => {
-                self.state = State::BeforeObject;
+            (ListScanState::AfterObject, b',') => {
+                self.state = ListScanState::BeforeObject;
                 Some(1)
             }
-            (State::BeforeObject, b'{') => {
-                self.state = State::InObject(Nesting::default());
+            (ListScanState::BeforeObject, b'{') => {
+                self.state = ListScanState::InObject(JsonNesting::default());
                 self.begin_item();
                 Some(0)
             }
             (_, b']') => {
-                self.state = State::Outline;
+                self.state = ListScanState::Outline;
                 Some(0)
             }
             _ => None,
         }
     }
 
-    fn scan_object(&mut self, line: &[u8], mut nesting: Nesting) -> usize {
-        let end = nesting.find_end(line);
-        self.state = if end.is_some() { State::AfterObject } else { State::InObject(nesting) };
+    fn scan_json_item(&mut self, line: &[u8], mut nesting: JsonNesting) -> usize {
+        let end = nesting.find_object_end(line);
+        self.state = if end.is_some() { ListScanState::AfterObject } else { ListScanState::InObject(nesting) };
         let length = end.unwrap_or(line.len());
-        self.extend_item(length);
+        self.extend_current_item(length);
         length
     }
 
@@ -195,13 +200,13 @@ impl ListScanner {
         }
     }
 
-    fn extend_item(&mut self, added_bytes: usize) {
+    fn extend_current_item(&mut self, added_bytes: usize) {
         if let Some(item) = self.lists.last_mut().and_then(|list| list.items.last_mut()) {
             item.end += added_bytes;
         }
     }
 
-    fn advance(&mut self, scanned: &[u8]) {
+    fn advance_position(&mut self, scanned: &[u8]) {
         self.at.byte += scanned.len();
         if scanned.ends_with(b"\n") {
             self.at.line += 1;
@@ -213,9 +218,9 @@ impl ListScanner {
     }
 }
 
-impl Nesting {
+impl JsonNesting {
     /// Returns the length of `line` up to and including the object's closing brace; `None` if the object continues.
-    fn find_end(&mut self, line: &[u8]) -> Option<usize> {
+    fn find_object_end(&mut self, line: &[u8]) -> Option<usize> {
         for (index, byte) in line.iter().enumerate() {
             match byte {
                 _ if self.is_escaped => self.is_escaped = false,
@@ -233,14 +238,14 @@ impl Nesting {
 }
 
 /// Returns the length of `line` up to and including the `[` of `"items": [`; `None` if the line has no such array.
-fn find_array(line: &[u8]) -> Option<usize> {
-    let value = line.get(memmem::find(line, JSON_KEY)? + JSON_KEY.len()..)?;
+fn find_json_items_start(line: &[u8]) -> Option<usize> {
+    let value = line.get(memmem::find(line, JSON_ITEMS_KEY)? + JSON_ITEMS_KEY.len()..)?;
     Some(line.len() - value.trim_ascii_start().strip_prefix(b"[")?.len())
 }
 
 /// Returns the item that stands in for a `List`'s items. A typed list such as `PodList` adds a `kind` to this item and
 /// so fails the comparison, which is intended: the items of a typed list are incomplete on their own.
-fn marker(list_index: usize) -> Value {
+fn make_placeholder_item(list_index: usize) -> Value {
     json!({"plimsoll.dev/list": list_index})
 }
 
@@ -251,9 +256,9 @@ mod tests {
     fn scan(text: &str) -> Option<Vec<&str>> {
         let mut scanner = ListScanner::new(Position::START);
         for line in text.split_inclusive('\n') {
-            scanner.add(line.as_bytes())?;
+            scanner.scan_line(line.as_bytes())?;
         }
-        let items = scanner.finish()?.into_iter().flat_map(|list| list.items);
+        let items = scanner.into_verified_lists()?.into_iter().flat_map(|list| list.items);
         Some(items.map(|item| &text[item.start.byte..item.end]).collect())
     }
 

@@ -5,24 +5,24 @@ use std::collections::BTreeMap;
 
 use serde_saphyr::granit_parser::{Event, ScalarStyle};
 
-use super::events::{Events, Placed, position};
-use super::part::Part;
+use super::events::{EventReader, SpannedEvent, marker_to_position};
+use super::part::DocumentRange;
 use super::path::{Path, Segment};
 use super::span::{Position, Span};
-use super::text::position_in_text;
+use super::text::locate_in_scalar;
 
 /// A request for the source span of one field.
 #[derive(Debug, Clone)]
-pub(crate) struct Wanted {
+pub(crate) struct SpanQuery {
     /// The keys and indices from the root of the document.
     pub(crate) keys: Vec<String>,
     /// The part of the field's value to locate.
-    pub(crate) inside: Inside,
+    pub(crate) inside: ScalarPart,
 }
 
 /// The part of a scalar whose span is requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Inside {
+pub(crate) enum ScalarPart {
     /// The whole value.
     Whole,
     /// A line and optionally a column, both from 1. They are located only in a literal block (`|`), which keeps its
@@ -35,14 +35,14 @@ pub(crate) enum Inside {
     Value,
 }
 
-impl Wanted {
+impl SpanQuery {
     /// Creates a query for the field at `path` in the object that is at `object_path` in its document.
     pub(crate) fn new(object_path: &Path, path: &Path) -> Self {
-        let mut keys = object_path.keys();
-        keys.extend(path.keys());
+        let mut keys = object_path.to_key_strings();
+        keys.extend(path.to_key_strings());
         let inside = match path.segments().last() {
-            Some(Segment::Character(characters)) => Inside::Character(*characters),
-            _ => Inside::Whole,
+            Some(Segment::Character(characters)) => ScalarPart::Character(*characters),
+            _ => ScalarPart::Whole,
         };
         Self { keys, inside }
     }
@@ -50,31 +50,31 @@ impl Wanted {
 
 /// Returns the span of each query in one document of a file, in the order of `queries`. A field that is not in the text
 /// gets the span of its nearest ancestor.
-pub(crate) fn find_spans(file_bytes: &[u8], part: Part, queries: &[Wanted]) -> Vec<Span> {
-    let text = std::str::from_utf8(part.slice(file_bytes)).unwrap_or_default();
-    let mut root = Node::default();
+pub(crate) fn find_spans(file_bytes: &[u8], part: DocumentRange, queries: &[SpanQuery]) -> Vec<Span> {
+    let text = std::str::from_utf8(part.slice_of_file(file_bytes)).unwrap_or_default();
+    let mut root = QueryNode::default();
     for query in queries {
         let mut node = &mut root;
         for key in &query.keys {
-            node = node.below.entry(key.clone()).or_default();
+            node = node.children.entry(key.clone()).or_default();
         }
-        node.keeps_text |= matches!(query.inside, Inside::Character(_));
+        node.keeps_text |= matches!(query.inside, ScalarPart::Character(_));
     }
-    search(text, &mut root);
-    queries.iter().map(|query| root.span_of(text, query).moved_to(part.position())).collect()
+    locate_queried_nodes(text, &mut root);
+    queries.iter().map(|query| root.find_span(text, query).offset_by(part.start_position())).collect()
 }
 
 /// A node in the tree of the keys whose spans are requested.
 #[derive(Default)]
-struct Node {
-    found: Option<Found>,
+struct QueryNode {
+    location: Option<NodeLocation>,
     /// True if the scalar's text must be kept, because a query asks for a character in it.
     keeps_text: bool,
-    below: BTreeMap<String, Node>,
+    children: BTreeMap<String, QueryNode>,
 }
 
 /// The location of a YAML node in the source text.
-struct Found {
+struct NodeLocation {
     /// The position to show to the user: the value itself for a scalar, and the key for any other node.
     start: Position,
     /// The byte offset at which the node ends.
@@ -87,64 +87,67 @@ struct Found {
     is_anchored: bool,
 }
 
-impl Node {
-    fn forget_below(&mut self) {
-        for child in self.below.values_mut() {
-            if child.found.take().is_some() {
-                child.forget_below();
+impl QueryNode {
+    fn clear_child_locations(&mut self) {
+        for child in self.children.values_mut() {
+            if child.location.take().is_some() {
+                child.clear_child_locations();
             }
         }
     }
 
-    fn span_of(&self, text: &str, query: &Wanted) -> Span {
-        if query.inside == Inside::Value {
-            return self.value_span(text, &query.keys).unwrap_or(Span::at(Position::START));
+    fn find_span(&self, text: &str, query: &SpanQuery) -> Span {
+        if query.inside == ScalarPart::Value {
+            return self.find_editable_value_span(text, &query.keys).unwrap_or(Span::empty_at(Position::START));
         }
-        let Some(mut nearest) = self.found.as_ref() else { return Span::at(Position::START) };
+        let Some(mut nearest) = self.location.as_ref() else { return Span::empty_at(Position::START) };
         let mut node = self;
         for key in &query.keys {
-            let child = node.below.get(key).and_then(|child| Some((child, child.found.as_ref()?)));
+            let child = node.children.get(key).and_then(|child| Some((child, child.location.as_ref()?)));
             // The field is missing, so use the whole span of its ancestor: a position inside a scalar does not apply
             // there.
-            let Some((child, found)) = child else { return nearest.span(text) };
+            let Some((child, found)) = child else { return nearest.whole_span(text) };
             (node, nearest) = (child, found);
         }
-        nearest.span_inside(text, query.inside).unwrap_or_else(|| nearest.span(text))
+        nearest.span_within_scalar(text, query.inside).unwrap_or_else(|| nearest.whole_span(text))
     }
 
-    fn value_span(&self, text: &str, keys: &[String]) -> Option<Span> {
+    fn find_editable_value_span(&self, text: &str, keys: &[String]) -> Option<Span> {
         let mut node = self;
         for key in keys {
-            node = node.below.get(key)?;
-            node.found.as_ref().filter(|found| !found.is_anchored)?;
+            node = node.children.get(key)?;
+            node.location.as_ref().filter(|found| !found.is_anchored)?;
         }
-        let found = node.found.as_ref()?;
+        let found = node.location.as_ref()?;
         let (start, style) = found.scalar?;
         let written = text.get(start.byte..found.end)?.trim_end();
         let is_on_one_line = !matches!(style, ScalarStyle::Literal | ScalarStyle::Folded) && !written.contains('\n');
-        is_on_one_line.then(|| Span { start, end: start.after(written) })
+        is_on_one_line.then(|| Span { start, end: start.advanced_past(written) })
     }
 }
 
-impl Found {
-    fn span(&self, text: &str) -> Span {
+impl NodeLocation {
+    fn whole_span(&self, text: &str) -> Span {
         let written = text.get(self.start.byte..self.end).unwrap_or_default().trim_end();
-        Span { start: self.start, end: self.start.after(written) }
+        Span { start: self.start, end: self.start.advanced_past(written) }
     }
 
-    fn span_inside(&self, text: &str, inside: Inside) -> Option<Span> {
+    fn span_within_scalar(&self, text: &str, inside: ScalarPart) -> Option<Span> {
         let (start, style) = self.scalar?;
         match inside {
-            Inside::Whole | Inside::Value => None,
-            Inside::Line(line, column) => {
+            ScalarPart::Whole | ScalarPart::Value => None,
+            ScalarPart::Line(line, column) => {
                 let is_block = style == ScalarStyle::Literal && start.byte < self.end;
-                let (first, indent) = if is_block { block_start(text, start)? } else { return None };
-                Some(Span::of_line(text.get(first.byte..)?, line, indent + column.unwrap_or(1)).moved_to(first))
+                let (first, indent) = if is_block { find_literal_block_start(text, start)? } else { return None };
+                Some(
+                    Span::from_column_to_line_end(text.get(first.byte..)?, line, indent + column.unwrap_or(1))
+                        .offset_by(first),
+                )
             }
-            Inside::Character(characters) => {
+            ScalarPart::Character(characters) => {
                 let before: String = self.text.as_ref()?.chars().take(characters).collect();
-                let at = position_in_text(text, start, style, &before)?;
-                Some(Span::of_line(text, at.line, at.column))
+                let at = locate_in_scalar(text, start, style, &before)?;
+                Some(Span::from_column_to_line_end(text, at.line, at.column))
             }
         }
     }
@@ -152,7 +155,7 @@ impl Found {
 
 /// Returns the start of the first line of a literal block (`|`), and the block's indentation. The parser reports the
 /// first line that is not blank, but the blank lines between the `|` and that line are part of the block too.
-fn block_start(text: &str, block: Position) -> Option<(Position, usize)> {
+fn find_literal_block_start(text: &str, block: Position) -> Option<(Position, usize)> {
     let byte = text.get(..block.byte)?.rfind('\n').map_or(0, |end| end + 1);
     let indent = text.get(byte..)?.bytes().take_while(|byte| *byte == b' ').count();
     let mut first = Position { line: block.line, column: 1, byte };
@@ -164,81 +167,87 @@ fn block_start(text: &str, block: Position) -> Option<(Position, usize)> {
 
 /// Records the location of each node of the query tree `root`. A syntax error ends the search, and the locations found
 /// before it are kept.
-fn search(text: &str, root: &mut Node) {
-    let mut events = Events::of(text);
-    if let Some(first) = events.first() {
-        let start = position(first.1.start);
-        let _ = read_node(&mut events, &first, start, Some(root));
+fn locate_queried_nodes(text: &str, root: &mut QueryNode) {
+    let mut events = EventReader::new(text);
+    if let Some(first) = events.read_first_node_event() {
+        let start = marker_to_position(first.1.start);
+        let _ = locate_node(&mut events, &first, start, Some(root));
     }
 }
 
 /// Reads the node that starts with `event`, and records its location in `query`. Returns `None` at a syntax error.
-fn read_node(events: &mut Events, (event, span): &Placed, start: Position, query: Option<&mut Node>) -> Option<()> {
+fn locate_node(
+    events: &mut EventReader,
+    (event, span): &SpannedEvent,
+    start: Position,
+    query: Option<&mut QueryNode>,
+) -> Option<()> {
     let is_collection = matches!(event, Event::MappingStart(..) | Event::SequenceStart(..));
-    let Some(query) = query else { return if is_collection { events.skip() } else { Some(()) } };
+    let Some(query) = query else { return if is_collection { events.skip_rest_of_collection() } else { Some(()) } };
     let is_anchored = match event {
         Event::Scalar(_, _, anchor, _) | Event::MappingStart(_, anchor, _) | Event::SequenceStart(_, anchor, _) => {
             *anchor > 0
         }
         _ => false,
     };
-    let mut found = Found { start, end: events.end().max(start.byte), scalar: None, text: None, is_anchored };
+    let mut found =
+        NodeLocation { start, end: events.last_end_offset().max(start.byte), scalar: None, text: None, is_anchored };
     if let Event::Scalar(text, style, ..) = event {
         // An empty block scalar has no line in which a position could be located.
-        found.scalar = (!text.is_empty()).then(|| (position(span.start), *style));
+        found.scalar = (!text.is_empty()).then(|| (marker_to_position(span.start), *style));
         found.text = query.keeps_text.then(|| text.clone().into_owned());
     }
-    if query.found.replace(found).is_some() {
-        query.forget_below(); // A duplicate key replaces the whole value.
+    if query.location.replace(found).is_some() {
+        query.clear_child_locations(); // A duplicate key replaces the whole value.
     }
     match event {
-        Event::MappingStart(..) if !query.below.is_empty() => read_mapping(events, query)?,
-        Event::SequenceStart(..) if !query.below.is_empty() => read_sequence(events, query)?,
-        _ if is_collection => events.skip()?,
+        Event::MappingStart(..) if !query.children.is_empty() => locate_in_mapping(events, query)?,
+        Event::SequenceStart(..) if !query.children.is_empty() => locate_in_sequence(events, query)?,
+        _ if is_collection => events.skip_rest_of_collection()?,
         _ => {}
     }
-    if let Some(found) = &mut query.found {
-        found.end = events.end();
+    if let Some(found) = &mut query.location {
+        found.end = events.last_end_offset();
     }
     Some(())
 }
 
-fn read_mapping(events: &mut Events, query: &mut Node) -> Option<()> {
+fn locate_in_mapping(events: &mut EventReader, query: &mut QueryNode) -> Option<()> {
     loop {
-        let (key, key_span) = events.read()?;
+        let (key, key_span) = events.next_event()?;
         let child = match &key {
             Event::MappingEnd => return Some(()),
             Event::Scalar(key, ScalarStyle::Plain, ..) if key == "<<" => {
                 // A `<<` merge may override the earlier keys, so an edit of their values might have no effect.
-                for found in query.below.values_mut().filter_map(|child| child.found.as_mut()) {
+                for found in query.children.values_mut().filter_map(|child| child.location.as_mut()) {
                     found.is_anchored = true;
                 }
                 None
             }
-            Event::Scalar(key, ..) => query.below.get_mut(key.as_ref()),
+            Event::Scalar(key, ..) => query.children.get_mut(key.as_ref()),
             Event::MappingStart(..) | Event::SequenceStart(..) => {
-                events.skip()?;
+                events.skip_rest_of_collection()?;
                 None
             }
             _ => None,
         };
-        let value = events.read()?;
+        let value = events.next_event()?;
         // A scalar on the line of its key is located at the value; any other node is located at its key.
         let is_block = matches!(&value.0, Event::Scalar(_, ScalarStyle::Literal, ..));
         let on_one_line = matches!(value.0, Event::Scalar(..)) && value.1.start.line() == key_span.start.line();
-        let start = position(if on_one_line && !is_block { value.1.start } else { key_span.start });
-        read_node(events, &value, start, child)?;
+        let start = marker_to_position(if on_one_line && !is_block { value.1.start } else { key_span.start });
+        locate_node(events, &value, start, child)?;
     }
 }
 
-fn read_sequence(events: &mut Events, query: &mut Node) -> Option<()> {
+fn locate_in_sequence(events: &mut EventReader, query: &mut QueryNode) -> Option<()> {
     for index in 0_usize.. {
-        let item = events.read()?;
+        let item = events.next_event()?;
         if matches!(item.0, Event::SequenceEnd) {
             return Some(());
         }
-        let start = position(item.1.start);
-        read_node(events, &item, start, query.below.get_mut(&index.to_string()))?;
+        let start = marker_to_position(item.1.start);
+        locate_node(events, &item, start, query.children.get_mut(&index.to_string()))?;
     }
     Some(())
 }

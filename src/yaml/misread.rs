@@ -7,129 +7,143 @@ use std::sync::Arc;
 use serde_saphyr::granit_parser::{Event, Span as Place, StructureStyle};
 
 use super::diagnostic::Diagnostic;
-use super::events::{Events, Placed, position};
-use super::part::Part;
+use super::events::{EventReader, SpannedEvent, marker_to_position};
+use super::part::DocumentRange;
 use super::path::Path;
 use super::span::Span;
-use super::syntax_error::{quote, shortened};
-use super::tree::{MAX_DEPTH, TWICE};
+use super::syntax_error::{format_quoting_help, truncate_for_message};
+use super::tree::{DUPLICATE_KEY_MESSAGE, MAX_DEPTH};
 
 /// A duplicate key, or a value that YAML parses as a tag. The span is relative to the start of the document.
 #[derive(Debug)]
-pub(crate) struct Misread {
+pub(crate) struct YamlPitfall {
     pub(crate) path: Path,
     span: Span,
     message: String,
     help: Option<String>,
     /// The line, from 1, of a duplicate key's first occurrence.
-    first: Option<usize>,
+    first_occurrence_line: Option<usize>,
     /// The text that the author intended, if YAML drops that text as a tag; `None` for a duplicate key.
-    pub(crate) meant: Option<String>,
+    pub(crate) intended_text: Option<String>,
 }
 
-impl Misread {
+impl YamlPitfall {
     /// Converts the pitfall to a diagnostic whose span is relative to the file.
-    pub(crate) fn placed_in(self, file: &Arc<str>, part: Part) -> Diagnostic {
+    pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: DocumentRange) -> Diagnostic {
         let mut message = self.message;
-        if let Some(first) = self.first {
+        if let Some(first) = self.first_occurrence_line {
             message = format!("{message}; first on line {}", part.line - 1 + first);
         }
         let mut diagnostic = Diagnostic::new(self.path, message);
         diagnostic.help = self.help;
-        diagnostic.with_location(file, self.span.moved_to(part.position()))
+        diagnostic.with_location(file, self.span.offset_by(part.start_position()))
     }
 }
 
 /// Finds a document's duplicate keys, each at its repeated occurrence.
-pub(crate) fn find_duplicates(text: &str) -> Vec<Misread> {
-    search(text).into_iter().filter(|pitfall| pitfall.meant.is_none()).collect()
+pub(crate) fn find_duplicate_keys(text: &str) -> Vec<YamlPitfall> {
+    find_pitfalls(text).into_iter().filter(|pitfall| pitfall.intended_text.is_none()).collect()
 }
 
 /// Finds the values that start with `!`, which YAML parses as tags.
-pub(crate) fn find_tags(text: &str) -> Vec<Misread> {
-    search(text).into_iter().filter(|pitfall| pitfall.meant.is_some()).collect()
+pub(crate) fn find_values_parsed_as_tags(text: &str) -> Vec<YamlPitfall> {
+    find_pitfalls(text).into_iter().filter(|pitfall| pitfall.intended_text.is_some()).collect()
 }
 
-fn search(text: &str) -> Vec<Misread> {
-    let mut search = Search { text, events: Events::of(text), found: Vec::new() };
-    if let Some((event, _)) = search.events.first() {
-        let _ = search.node(&event, &Path::default(), 0);
+fn find_pitfalls(text: &str) -> Vec<YamlPitfall> {
+    let mut search = PitfallFinder { text, events: EventReader::new(text), pitfalls: Vec::new() };
+    if let Some((event, _)) = search.events.read_first_node_event() {
+        let _ = search.check_node(&event, &Path::default(), 0);
     }
-    search.found
+    search.pitfalls
 }
 
-struct Search<'a> {
+struct PitfallFinder<'a> {
     text: &'a str,
-    events: Events<'a>,
-    found: Vec<Misread>,
+    events: EventReader<'a>,
+    pitfalls: Vec<YamlPitfall>,
 }
 
-impl Search<'_> {
+impl PitfallFinder<'_> {
     /// Checks the rest of the node that starts with `event`. Returns `None` at a syntax error.
-    fn node(&mut self, event: &Event, path: &Path, depth: usize) -> Option<()> {
+    fn check_node(&mut self, event: &Event, path: &Path, depth: usize) -> Option<()> {
         match event {
-            Event::MappingStart(..) | Event::SequenceStart(..) if depth == MAX_DEPTH => self.events.skip(),
-            Event::MappingStart(style, ..) => self.mapping(*style, path, depth + 1),
-            Event::SequenceStart(..) => self.sequence(path, depth + 1),
+            Event::MappingStart(..) | Event::SequenceStart(..) if depth == MAX_DEPTH => {
+                self.events.skip_rest_of_collection()
+            }
+            Event::MappingStart(style, ..) => self.check_mapping(*style, path, depth + 1),
+            Event::SequenceStart(..) => self.check_sequence(path, depth + 1),
             _ => Some(()),
         }
     }
 
-    fn mapping(&mut self, style: StructureStyle, path: &Path, depth: usize) -> Option<()> {
+    fn check_mapping(&mut self, style: StructureStyle, path: &Path, depth: usize) -> Option<()> {
         let mut first_line_by_key: HashMap<String, usize> = HashMap::new();
         loop {
-            let (key, key_span) = self.events.read()?;
+            let (key, key_span) = self.events.next_event()?;
             let path = match key {
                 Event::MappingEnd => return Some(()),
                 Event::Scalar(key, ..) => {
                     let path = path.key(&key);
-                    self.duplicate(&key, &path, &key_span, &mut first_line_by_key);
+                    self.check_duplicate_key(&key, &path, &key_span, &mut first_line_by_key);
                     path
                 }
                 Event::MappingStart(..) | Event::SequenceStart(..) => {
-                    self.events.skip()?;
+                    self.events.skip_rest_of_collection()?;
                     path.clone()
                 }
                 _ => path.clone(),
             };
-            let value = self.events.read()?;
-            self.tag(&value, style, &path, &key_span);
-            self.node(&value.0, &path, depth)?;
+            let value = self.events.next_event()?;
+            self.check_accidental_tag(&value, style, &path, &key_span);
+            self.check_node(&value.0, &path, depth)?;
         }
     }
 
-    fn sequence(&mut self, path: &Path, depth: usize) -> Option<()> {
+    fn check_sequence(&mut self, path: &Path, depth: usize) -> Option<()> {
         for index in 0_usize.. {
-            let (item, _) = self.events.read()?;
+            let (item, _) = self.events.next_event()?;
             if matches!(item, Event::SequenceEnd) {
                 return Some(());
             }
-            self.node(&item, &path.index(index), depth)?;
+            self.check_node(&item, &path.index(index), depth)?;
         }
         Some(())
     }
 
-    fn duplicate(&mut self, key: &str, path: &Path, key_span: &Place, first_line_by_key: &mut HashMap<String, usize>) {
-        let start = position(key_span.start);
+    fn check_duplicate_key(
+        &mut self,
+        key: &str,
+        path: &Path,
+        key_span: &Place,
+        first_line_by_key: &mut HashMap<String, usize>,
+    ) {
+        let start = marker_to_position(key_span.start);
         let Some(first) = first_line_by_key.insert(key.to_owned(), start.line) else { return };
         first_line_by_key.insert(key.to_owned(), first);
         // A mapping may have several merge keys.
         if key == "<<" {
             return;
         }
-        let written = self.text.get(start.byte..self.events.end()).unwrap_or_default();
-        self.found.push(Misread {
-            path: path.parent().key(&shortened(key.to_owned())),
-            span: Span { start, end: start.after(written) },
-            message: format!("key `{}` {TWICE}", shortened(key.to_owned())),
+        let written = self.text.get(start.byte..self.events.last_end_offset()).unwrap_or_default();
+        self.pitfalls.push(YamlPitfall {
+            path: path.parent().key(&truncate_for_message(key.to_owned())),
+            span: Span { start, end: start.advanced_past(written) },
+            message: format!("key `{}` {DUPLICATE_KEY_MESSAGE}", truncate_for_message(key.to_owned())),
             help: Some("the last one counts, as in kubectl".to_owned()),
-            first: Some(first),
-            meant: None,
+            first_occurrence_line: Some(first),
+            intended_text: None,
         });
     }
 
-    fn tag(&mut self, (_, value): &Placed, style: StructureStyle, path: &Path, key_span: &Place) {
-        let Some(start) = value.tag_start.map(position) else { return };
+    fn check_accidental_tag(
+        &mut self,
+        (_, value): &SpannedEvent,
+        style: StructureStyle,
+        path: &Path,
+        key_span: &Place,
+    ) {
+        let Some(start) = value.tag_start.map(marker_to_position) else { return };
         let written = self.text.get(start.byte..).and_then(|rest| rest.lines().next()).unwrap_or_default();
         if !written.starts_with('!') || written.starts_with("!!") {
             return;
@@ -138,13 +152,13 @@ impl Search<'_> {
         let meant = if is_flow { written.split([',', '}']).next().unwrap_or_default() } else { written };
         let meant = meant.split(" #").next().unwrap_or_default().trim();
         let key = key_span.slice(self.text).unwrap_or_default();
-        self.found.push(Misread {
+        self.pitfalls.push(YamlPitfall {
             path: path.clone(),
-            span: Span { start, end: start.after(meant) },
+            span: Span { start, end: start.advanced_past(meant) },
             message: "YAML reads what starts with `!` as a tag and leaves it out".to_owned(),
-            help: Some(quote(key)),
-            first: None,
-            meant: Some(meant.to_owned()),
+            help: Some(format_quoting_help(key)),
+            first_occurrence_line: None,
+            intended_text: Some(meant.to_owned()),
         });
     }
 }

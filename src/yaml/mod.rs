@@ -25,17 +25,22 @@ mod text;
 mod tree;
 
 pub use self::diagnostic::{Diagnostic, Diagnostics, Warning};
-pub(crate) use self::document::{Document, read_documents};
-pub(crate) use self::edit::{Change, EditError, edit_document, edit_with_aliases, mask_document, print_block};
-pub(crate) use self::encoding::{DecodeError, decode, encode, find_replaced_bytes};
-pub(crate) use self::hint::{find_invisible, find_misspelt, find_near, hint, hint_within};
+pub(crate) use self::document::{ObjectWithSource, parse_objects};
+pub(crate) use self::edit::{
+    EditError, ObjectEdit, edit_document, edit_document_allowing_aliases, format_as_block_yaml, redact_document,
+};
+pub(crate) use self::encoding::{DecodeError, decode_file, encode_file, warn_about_invalid_utf8};
+pub(crate) use self::hint::{
+    describe_invisible_character, find_correct_spelling, find_similar_name, format_name_suggestion,
+    format_name_suggestion_with_limit,
+};
 pub(crate) use self::list::{ItemRange, ListScanner, ScannedList};
-pub(crate) use self::locate::{Inside, Wanted, find_spans};
-pub(crate) use self::parse::read_part;
+pub(crate) use self::locate::{ScalarPart, SpanQuery, find_spans};
+pub(crate) use self::parse::parse_document;
 #[cfg(test)]
 pub(crate) use self::part::SLICED;
-pub(crate) use self::part::{Part, find_helm_namespace, says_nothing, split_parts};
+pub(crate) use self::part::{DocumentRange, find_helm_namespace, has_no_content, split_documents};
 pub use self::path::Path;
 pub(crate) use self::path::Segment;
-pub(crate) use self::skim::skim_object;
+pub(crate) use self::skim::parse_essential_fields;
 pub use self::span::{Location, Position, Span};

@@ -4,7 +4,7 @@ use super::span::Position;
 
 /// The byte range of one document in a file. The range begins at the start of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Part {
+pub(crate) struct DocumentRange {
     /// The byte offset of the document's start in the file.
     pub(crate) start: usize,
     /// The byte offset of the document's end, exclusive.
@@ -13,22 +13,22 @@ pub(crate) struct Part {
     pub(crate) line: usize,
 }
 
-impl Part {
+impl DocumentRange {
     /// Returns the bytes of this document, given the bytes of the whole file.
-    pub(crate) fn slice(self, file_bytes: &[u8]) -> &[u8] {
+    pub(crate) fn slice_of_file(self, file_bytes: &[u8]) -> &[u8] {
         #[cfg(test)]
         SLICED.with(|sliced| sliced.set(sliced.get() + self.end - self.start));
         file_bytes.get(self.start..self.end).unwrap_or_default()
     }
 
     /// Returns the position at which the document starts in the file.
-    pub(crate) fn position(self) -> Position {
+    pub(crate) fn start_position(self) -> Position {
         Position { line: self.line, column: 1, byte: self.start }
     }
 
     /// Returns the number in the file, from 1, of the first line that is not blank, a comment or a `---` marker.
-    pub(crate) fn first_line(self, file_bytes: &[u8]) -> usize {
-        self.line + silent_lines(self.slice(file_bytes))
+    pub(crate) fn first_content_line(self, file_bytes: &[u8]) -> usize {
+        self.line + count_leading_lines_without_content(self.slice_of_file(file_bytes))
     }
 }
 
@@ -40,7 +40,7 @@ thread_local! {
 }
 
 /// The lines that start and end a container's log, which `kubectl cluster-info dump` prints between its lists.
-const LOGS: [&[u8]; 2] = [b"==== START logs for ", b"==== END logs for "];
+const LOG_DELIMITERS: [&[u8]; 2] = [b"==== START logs for ", b"==== END logs for "];
 
 const BOM: &[u8] = b"\xEF\xBB\xBF";
 
@@ -49,15 +49,21 @@ const BOM: &[u8] = b"\xEF\xBB\xBF";
 ///
 /// Some text belongs to no document: a byte order mark before a document, container logs, and the text that Helm prints
 /// around a release's objects.
-pub(crate) fn split_parts(bytes: &[u8]) -> Vec<Part> {
+pub(crate) fn split_documents(bytes: &[u8]) -> Vec<DocumentRange> {
     let from = if bytes.starts_with(BOM) { BOM.len() } else { 0 };
-    let part = Part { start: from, end: from, line: 1 };
-    let mut splitter = Splitter { parts: Vec::new(), part, section: Section::Documents, is_blank: true, last: b"" };
+    let part = DocumentRange { start: from, end: from, line: 1 };
+    let mut splitter = DocumentSplitter {
+        parts: Vec::new(),
+        part,
+        section: OutputSection::Documents,
+        is_blank: true,
+        previous_line: b"",
+    };
     let mut start = from;
     for (index, text) in bytes.get(from..).unwrap_or_default().split_inclusive(|byte| *byte == b'\n').enumerate() {
-        let line = Part { start, end: start + text.len(), line: index + 1 };
-        splitter.add(line, text, bytes.get(line.end..).unwrap_or_default());
-        splitter.last = text;
+        let line = DocumentRange { start, end: start + text.len(), line: index + 1 };
+        splitter.add_line(line, text, bytes.get(line.end..).unwrap_or_default());
+        splitter.previous_line = text;
         start = line.end;
     }
     splitter.parts.push(splitter.part);
@@ -72,7 +78,7 @@ pub(crate) fn find_helm_namespace(skipped: &[u8]) -> Option<&str> {
 
 /// The section of Helm's or kubectl's output that a line is in.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Section {
+enum OutputSection {
     Documents,
     /// The status and the values of a Helm release.
     Header,
@@ -83,69 +89,76 @@ enum Section {
     Log,
 }
 
-struct Splitter<'a> {
-    parts: Vec<Part>,
+struct DocumentSplitter<'a> {
+    parts: Vec<DocumentRange>,
     /// The document that is being read.
-    part: Part,
-    section: Section,
+    part: DocumentRange,
+    section: OutputSection,
     /// True while the current document has only blank lines, comments and markers.
     is_blank: bool,
     /// The previous line of the file.
-    last: &'a [u8],
+    previous_line: &'a [u8],
 }
 
-impl Splitter<'_> {
-    fn add(&mut self, line: Part, text: &[u8], following_text: &[u8]) {
+impl DocumentSplitter<'_> {
+    fn add_line(&mut self, line: DocumentRange, text: &[u8], following_text: &[u8]) {
         let without_bom = text.strip_prefix(BOM).unwrap_or(text);
-        if self.section == Section::Log || text.starts_with(LOGS[0]) {
-            self.section = if text.starts_with(LOGS[1]) { Section::Documents } else { Section::Log };
-            self.skip(line);
-        } else if is_helm_heading(text) && follows_helm_heading(following_text) {
-            if self.section == Section::Header {
+        if self.section == OutputSection::Log || text.starts_with(LOG_DELIMITERS[0]) {
+            self.section =
+                if text.starts_with(LOG_DELIMITERS[1]) { OutputSection::Documents } else { OutputSection::Log };
+            self.skip_line(line);
+        } else if is_helm_heading(text) && can_follow_helm_heading(following_text) {
+            if self.section == OutputSection::Header {
                 self.part.end = self.part.start;
             }
-            self.section = Section::Release;
-            self.skip(line);
-        } else if self.section == Section::Notes && !(is_marker(text, b"---") && is_rendered(following_text)) {
-            self.skip(line);
-        } else if self.section == Section::Release && text.trim_ascii_end() == b"NOTES:" {
-            self.section = Section::Notes;
-            self.skip(line);
-        } else if is_marker(text, b"...") || text.starts_with(b"---#") {
-            self.begin(Part { start: line.end, end: line.end, line: line.line + 1 }, b"");
-        } else if is_marker(without_bom, b"---") || self.begins_object(text) || (self.is_blank && text != without_bom) {
-            self.begin(Part { start: line.end - without_bom.len(), ..line }, without_bom);
-            if is_rendered(following_text) {
-                self.section = Section::Release;
+            self.section = OutputSection::Release;
+            self.skip_line(line);
+        } else if self.section == OutputSection::Notes
+            && !(is_document_marker(text, b"---") && starts_with_helm_source_comment(following_text))
+        {
+            self.skip_line(line);
+        } else if self.section == OutputSection::Release && text.trim_ascii_end() == b"NOTES:" {
+            self.section = OutputSection::Notes;
+            self.skip_line(line);
+        } else if is_document_marker(text, b"...") || text.starts_with(b"---#") {
+            self.begin_document(DocumentRange { start: line.end, end: line.end, line: line.line + 1 }, b"");
+        } else if is_document_marker(without_bom, b"---")
+            || self.starts_next_json_object(text)
+            || (self.is_blank && text != without_bom)
+        {
+            self.begin_document(DocumentRange { start: line.end - without_bom.len(), ..line }, without_bom);
+            if starts_with_helm_source_comment(following_text) {
+                self.section = OutputSection::Release;
             }
         } else if text.starts_with(b"NAME: ") && following_text.starts_with(b"LAST DEPLOYED: ") {
-            self.begin(line, text);
-            self.section = Section::Header;
+            self.begin_document(line, text);
+            self.section = OutputSection::Header;
         } else {
             if text.starts_with(b"NAME: ") && self.is_blank {
-                self.section = Section::Header;
+                self.section = OutputSection::Header;
             }
             self.part.end = line.end;
-            self.is_blank = self.is_blank && is_silent(text);
+            self.is_blank = self.is_blank && is_line_without_content(text);
         }
     }
 
-    fn begins_object(&self, text: &[u8]) -> bool {
-        text.trim_ascii_end() == b"{" && self.last.trim_ascii_end() == b"}"
+    fn starts_next_json_object(&self, text: &[u8]) -> bool {
+        text.trim_ascii_end() == b"{" && self.previous_line.trim_ascii_end() == b"}"
     }
 
     /// Ends the current document and begins `range`, whose first line is `first_line`.
-    fn begin(&mut self, range: Part, first_line: &[u8]) {
+    fn begin_document(&mut self, range: DocumentRange, first_line: &[u8]) {
         self.parts.push(std::mem::replace(&mut self.part, range));
-        self.is_blank = is_silent(first_line);
-        if self.section == Section::Header {
-            self.section = Section::Documents;
+        self.is_blank = is_line_without_content(first_line);
+        if self.section == OutputSection::Header {
+            self.section = OutputSection::Documents;
         }
     }
 
     /// Ends the current document before a line that belongs to no document.
-    fn skip(&mut self, line: Part) {
-        let ended = std::mem::replace(&mut self.part, Part { start: line.end, end: line.end, line: line.line + 1 });
+    fn skip_line(&mut self, line: DocumentRange) {
+        let ended =
+            std::mem::replace(&mut self.part, DocumentRange { start: line.end, end: line.end, line: line.line + 1 });
         self.parts.extend(Some(ended).filter(|ended| ended.start < ended.end));
         self.is_blank = true;
     }
@@ -157,33 +170,37 @@ fn is_helm_heading(line: &[u8]) -> bool {
 
 /// Returns true if the text can follow Helm's `HOOKS:` or `MANIFEST:`.
 /// This distinguishes the headings from YAML keys with the same names.
-fn follows_helm_heading(following_text: &[u8]) -> bool {
+fn can_follow_helm_heading(following_text: &[u8]) -> bool {
     let rest = following_text.trim_ascii_start();
     rest.is_empty() || [&b"---"[..], b"MANIFEST:", b"NOTES:"].iter().any(|start| rest.starts_with(start))
 }
 
 /// Returns true if a document begins with the comment that Helm puts above what it renders.
-fn is_rendered(document: &[u8]) -> bool {
+fn starts_with_helm_source_comment(document: &[u8]) -> bool {
     document.starts_with(b"# Source: ")
 }
 
-fn is_marker(line: &[u8], marker: &[u8]) -> bool {
+fn is_document_marker(line: &[u8], marker: &[u8]) -> bool {
     line.strip_prefix(marker).is_some_and(|rest| rest.first().is_none_or(u8::is_ascii_whitespace))
 }
 
 /// Returns true if `text` has only blank lines, comments, `---` markers and `%` directives.
-pub(crate) fn says_nothing(text: &str) -> bool {
-    silent_lines(text.as_bytes()) == text.lines().count()
+pub(crate) fn has_no_content(text: &str) -> bool {
+    count_leading_lines_without_content(text.as_bytes()) == text.lines().count()
 }
 
 /// Counts the blank lines, comments, `---` markers and `%` directives at the start of `bytes`.
-fn silent_lines(bytes: &[u8]) -> usize {
+fn count_leading_lines_without_content(bytes: &[u8]) -> usize {
     // The empty text after the final line break is not a line.
     let bytes = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-    if bytes.is_empty() { 0 } else { bytes.split(|byte| *byte == b'\n').take_while(|line| is_silent(line)).count() }
+    if bytes.is_empty() {
+        0
+    } else {
+        bytes.split(|byte| *byte == b'\n').take_while(|line| is_line_without_content(line)).count()
+    }
 }
 
-fn is_silent(line: &[u8]) -> bool {
+fn is_line_without_content(line: &[u8]) -> bool {
     let line = line.trim_ascii();
     let is_comment = line.starts_with(b"#") || line.starts_with(b"%") || line.starts_with(b"--- #");
     // A lone carriage return also ends a comment, so content may follow it.
@@ -196,8 +213,8 @@ mod tests {
 
     /// Returns the text of each document that has content.
     fn documents(text: &str) -> Vec<&str> {
-        let parts = split_parts(text.as_bytes()).into_iter();
-        parts.map(|part| &text[part.start..part.end]).filter(|text| !says_nothing(text)).collect()
+        let parts = split_documents(text.as_bytes()).into_iter();
+        parts.map(|part| &text[part.start..part.end]).filter(|text| !has_no_content(text)).collect()
     }
 
     #[test]
@@ -221,8 +238,8 @@ mod tests {
     fn splits_consecutive_json_lists_and_skips_logs() {
         let text = "{\n  \"a\": {\n  }\n}\n{\n}\n==== START logs for container redis ====\n{\n---\nsecret\n\
                     ==== END logs for container redis ====\n{\n  \"b\": 1\n}\n";
-        let parts = split_parts(text.as_bytes());
-        let texts: Vec<&[u8]> = parts.iter().map(|part| part.slice(text.as_bytes())).collect();
+        let parts = split_documents(text.as_bytes());
+        let texts: Vec<&[u8]> = parts.iter().map(|part| part.slice_of_file(text.as_bytes())).collect();
         assert_eq!(texts, [&b"{\n  \"a\": {\n  }\n}\n"[..], b"{\n}\n", b"{\n  \"b\": 1\n}\n"]);
         assert_eq!(parts.iter().map(|part| part.line).collect::<Vec<_>>(), [1, 5, 12]);
     }

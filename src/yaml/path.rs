@@ -28,22 +28,22 @@ impl Path {
     /// Returns the path of the field `key` in the mapping at this path.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
-        self.with(Segment::Key(key.to_owned()))
+        self.with_segment(Segment::Key(key.to_owned()))
     }
 
     /// Returns the path of the item `index`, from 0, in the list at this path.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
-        self.with(Segment::Index(index))
+        self.with_segment(Segment::Index(index))
     }
 
     /// Returns the path of the character at `offset` in the string at this path.
-    pub(crate) fn character(&self, offset: usize) -> Self {
-        self.with(Segment::Character(offset))
+    pub(crate) fn at_character(&self, offset: usize) -> Self {
+        self.with_segment(Segment::Character(offset))
     }
 
     /// Returns the path of the field, and the character offset into its string if this path has one.
-    pub(crate) fn in_text(&self) -> (Self, Option<usize>) {
+    pub(crate) fn split_character_offset(&self) -> (Self, Option<usize>) {
         match self.segments.last() {
             Some(Segment::Character(characters)) => (self.parent(), Some(*characters)),
             _ => (self.clone(), None),
@@ -51,17 +51,17 @@ impl Path {
     }
 
     /// Returns `prefix` followed by this path.
-    pub(crate) fn under(&self, prefix: &Self) -> Self {
+    pub(crate) fn prefixed_with(&self, prefix: &Self) -> Self {
         Self { segments: prefix.segments.iter().chain(&self.segments).cloned().collect() }
     }
 
     /// Returns this path relative to `prefix`, or unchanged if it does not start with `prefix`.
-    pub(crate) fn from(&self, prefix: &Self) -> Self {
-        self.below(prefix).unwrap_or_else(|| self.clone())
+    pub(crate) fn relative_to_or_self(&self, prefix: &Self) -> Self {
+        self.strip_prefix(prefix).unwrap_or_else(|| self.clone())
     }
 
     /// Returns this path relative to `prefix`; `None` if it does not start with `prefix`.
-    pub(crate) fn below(&self, prefix: &Self) -> Option<Self> {
+    pub(crate) fn strip_prefix(&self, prefix: &Self) -> Option<Self> {
         let below = self.segments.strip_prefix(prefix.segments.as_slice())?;
         Some(Self { segments: below.to_vec() })
     }
@@ -71,7 +71,7 @@ impl Path {
     }
 
     /// Returns the keys and indices of the path as strings, without a character offset.
-    pub(crate) fn keys(&self) -> Vec<String> {
+    pub(crate) fn to_key_strings(&self) -> Vec<String> {
         let mut keys = Vec::with_capacity(self.segments.len());
         for segment in &self.segments {
             match segment {
@@ -84,7 +84,7 @@ impl Path {
     }
 
     /// Returns the node at this path in `value`; `None` if there is no such node.
-    pub(crate) fn find_mut<'a>(&self, value: &'a mut Value) -> Option<&'a mut Value> {
+    pub(crate) fn find_value_mut<'a>(&self, value: &'a mut Value) -> Option<&'a mut Value> {
         self.segments.iter().try_fold(value, |value, segment| match segment {
             Segment::Key(key) => value.get_mut(key),
             Segment::Index(index) => value.get_mut(index),
@@ -98,7 +98,7 @@ impl Path {
         Self { segments: segments.to_vec() }
     }
 
-    fn with(&self, segment: Segment) -> Self {
+    fn with_segment(&self, segment: Segment) -> Self {
         let mut segments = self.segments.clone();
         segments.push(segment);
         Self { segments }

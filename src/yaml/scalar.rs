@@ -8,13 +8,13 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use serde_saphyr::granit_parser::{ScalarStyle, Tag};
 
-use super::tree::number_of_float;
+use super::tree::float_to_json_number;
 
 /// Returns the JSON value of a YAML scalar, or an error message if JSON can't represent it.
-pub(super) fn read_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, &'static str> {
+pub(super) fn resolve_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, &'static str> {
     let is_resolved = match tag.map(|tag| tag.suffix_in_namespace("tag:yaml.org,2002:")) {
         None => style == ScalarStyle::Plain,
-        Some(Some(name)) if name == "binary" => return decode_binary(&text),
+        Some(Some(name)) if name == "binary" => return decode_base64_scalar(&text),
         Some(name) => matches!(name.as_deref(), Some("bool" | "int" | "float" | "null")),
     };
     if !is_resolved {
@@ -27,39 +27,40 @@ pub(super) fn read_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>)
         word if !word.starts_with(|letter: char| letter.is_ascii_digit() || "+-.".contains(letter)) => {
             Value::String(text.into_owned())
         }
-        word if is_not_finite(word) => return Err("`.nan` and `.inf` are not numbers that a field can take"),
-        word => read_number(word).unwrap_or_else(|| Value::from(word)),
+        word if is_nan_or_infinity(word) => return Err("`.nan` and `.inf` are not numbers that a field can take"),
+        word => parse_number(word).unwrap_or_else(|| Value::from(word)),
     })
 }
 
-fn decode_binary(text: &str) -> Result<Value, &'static str> {
+fn decode_base64_scalar(text: &str) -> Result<Value, &'static str> {
     let letters: String = text.split_whitespace().collect();
     let bytes = STANDARD.decode(letters).map_err(|_| "a `!!binary` value is not valid base64")?;
     Ok(String::from_utf8_lossy(&bytes).into())
 }
 
 /// Returns true if an unquoted scalar certainly resolves to a string, and not to a boolean, a number or null.
-pub(super) fn resolves_to_itself(scalar: &str) -> bool {
+pub(super) fn is_certainly_a_string(scalar: &str) -> bool {
     const RESOLVED: [&str; 9] = ["null", "y", "yes", "true", "on", "n", "no", "false", "off"];
     scalar.starts_with(|letter: char| letter.is_ascii_alphabetic())
         && !RESOLVED.iter().any(|resolved| scalar.eq_ignore_ascii_case(resolved))
 }
 
-pub(super) fn is_not_finite(scalar: &str) -> bool {
+pub(super) fn is_nan_or_infinity(scalar: &str) -> bool {
     let unsigned = scalar.strip_prefix(['+', '-']).unwrap_or(scalar);
     matches!(scalar, ".nan" | ".NaN" | ".NAN") || matches!(unsigned, ".inf" | ".Inf" | ".INF")
 }
 
 /// Parses numbers such as `0755`, `0x1F`, `1_000` and `1e3`; `None` for `128Mi`, `-c` or `7.4.2`.
-fn read_number(scalar: &str) -> Option<Value> {
+fn parse_number(scalar: &str) -> Option<Value> {
     if !scalar.bytes().all(|byte| byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte)) {
         return None;
     }
     let digits = if scalar.starts_with('.') { scalar.to_owned() } else { scalar.replace('_', "") };
-    read_integer(&digits).or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(number_of_float))
+    parse_integer(&digits)
+        .or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(float_to_json_number))
 }
 
-fn read_integer(scalar: &str) -> Option<Value> {
+fn parse_integer(scalar: &str) -> Option<Value> {
     let unsigned = scalar.strip_prefix(['+', '-']).unwrap_or(scalar);
     let (radix, digits) = match unsigned.split_at_checked(2) {
         Some(("0x" | "0X", digits)) => (16, digits),

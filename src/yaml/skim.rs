@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use serde_json::{Map, Value};
 use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, StrInput};
 
-use super::scalar::{is_not_finite, read_scalar, resolves_to_itself};
+use super::scalar::{is_certainly_a_string, is_nan_or_infinity, resolve_scalar};
 
 /// Real objects are nested less deeply. A deeper object is left to the full parser.
 const MAX_DEPTH: usize = 24;
@@ -17,7 +17,7 @@ const MAX_KEYS: usize = 64;
 
 /// The set of fields that are kept of a node, which depends on the node's position in the object.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kept {
+enum KeptFields {
     Root,
     Metadata,
     /// The `spec` of the object, its Pod template, or the `spec` of that template.
@@ -27,8 +27,8 @@ enum Kept {
     Nothing,
 }
 
-impl Kept {
-    fn below(self, key: &str) -> Self {
+impl KeptFields {
+    fn for_child(self, key: &str) -> Self {
         match (self, key) {
             (Self::Root, "metadata") => Self::Metadata,
             (Self::Root | Self::Spec, "spec") | (Self::Spec, "template") => Self::Spec,
@@ -47,72 +47,77 @@ impl Kept {
 
 /// Returns an object with only its kind, name, selector, cluster IP and volumes, and the images, commands and variables
 /// of its containers. Returns `None` if the text needs the full parser.
-pub(crate) fn skim_object(text: &str) -> Option<Value> {
+pub(crate) fn parse_essential_fields(text: &str) -> Option<Value> {
     let mut options = Options::default();
     options.emit_comments = false;
-    let mut skimmer = Skimmer { parser: Parser::new_from_str_with_options(text, options), keys: Vec::new() };
+    let mut skimmer =
+        EssentialFieldsParser { parser: Parser::new_from_str_with_options(text, options), keys: Vec::new() };
     let mut object = None;
     loop {
-        match skimmer.next()? {
+        match skimmer.next_event()? {
             Event::StreamEnd => return object,
             Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
-            event @ Event::MappingStart(..) if object.is_none() => object = Some(skimmer.node(event, Kept::Root, 0)?),
+            event @ Event::MappingStart(..) if object.is_none() => {
+                object = Some(skimmer.parse_node(event, KeptFields::Root, 0)?)
+            }
             _ => return None,
         }
     }
 }
 
-struct Skimmer<'a> {
+struct EssentialFieldsParser<'a> {
     parser: Parser<'a, StrInput<'a>>,
     /// The keys of all open mappings.
     keys: Vec<Cow<'a, str>>,
 }
 
-impl<'a> Skimmer<'a> {
-    fn next(&mut self) -> Option<Event<'a>> {
+impl<'a> EssentialFieldsParser<'a> {
+    fn next_event(&mut self) -> Option<Event<'a>> {
         Some(self.parser.next()?.ok()?.0)
     }
 
     /// Parses a node; `None` if it has an anchor or a tag, or needs the full parser for another reason.
-    fn node(&mut self, event: Event<'a>, kept: Kept, depth: usize) -> Option<Value> {
+    fn parse_node(&mut self, event: Event<'a>, kept: KeptFields, depth: usize) -> Option<Value> {
         match event {
-            Event::Scalar(text, _, 0, None) if kept == Kept::Nothing => (!is_not_finite(&text)).then_some(Value::Null),
-            Event::Scalar(text, style, 0, None) => read_scalar(text, style, None).ok(),
-            Event::MappingStart(_, 0, None) if depth < MAX_DEPTH => self.mapping(kept, depth + 1),
-            Event::SequenceStart(_, 0, None) if depth < MAX_DEPTH => self.sequence(kept, depth + 1),
+            Event::Scalar(text, _, 0, None) if kept == KeptFields::Nothing => {
+                (!is_nan_or_infinity(&text)).then_some(Value::Null)
+            }
+            Event::Scalar(text, style, 0, None) => resolve_scalar(text, style, None).ok(),
+            Event::MappingStart(_, 0, None) if depth < MAX_DEPTH => self.parse_mapping(kept, depth + 1),
+            Event::SequenceStart(_, 0, None) if depth < MAX_DEPTH => self.parse_sequence(kept, depth + 1),
             _ => None,
         }
     }
 
-    fn sequence(&mut self, kept: Kept, depth: usize) -> Option<Value> {
+    fn parse_sequence(&mut self, kept: KeptFields, depth: usize) -> Option<Value> {
         let mut items = Vec::new();
         loop {
-            let item = match self.next()? {
+            let item = match self.next_event()? {
                 Event::SequenceEnd => return Some(Value::Array(items)),
-                event => self.node(event, kept, depth)?,
+                event => self.parse_node(event, kept, depth)?,
             };
-            if kept != Kept::Nothing {
+            if kept != KeptFields::Nothing {
                 items.push(item);
             }
         }
     }
 
-    fn mapping(&mut self, kept: Kept, depth: usize) -> Option<Value> {
+    fn parse_mapping(&mut self, kept: KeptFields, depth: usize) -> Option<Value> {
         let start = self.keys.len();
-        let mut fields = (kept != Kept::Nothing).then(Map::new);
+        let mut fields = (kept != KeptFields::Nothing).then(Map::new);
         loop {
-            let key = match self.next()? {
+            let key = match self.next_event()? {
                 Event::MappingEnd => break,
-                Event::Scalar(key, style, 0, None) if style != ScalarStyle::Plain || resolves_to_itself(&key) => key,
+                Event::Scalar(key, style, 0, None) if style != ScalarStyle::Plain || is_certainly_a_string(&key) => key,
                 _ => return None,
             };
             let before = self.keys.get(start..)?;
             if before.len() >= MAX_KEYS || before.contains(&key) {
                 return None;
             }
-            let (kept_in_child, event) = (kept.below(&key), self.next()?);
-            let value = self.node(event, kept_in_child, depth)?;
-            if let (Some(fields), false) = (&mut fields, kept_in_child == Kept::Nothing) {
+            let (kept_in_child, event) = (kept.for_child(&key), self.next_event()?);
+            let value = self.parse_node(event, kept_in_child, depth)?;
+            if let (Some(fields), false) = (&mut fields, kept_in_child == KeptFields::Nothing) {
                 fields.insert(key.to_string(), value);
             }
             self.keys.push(key);
@@ -135,7 +140,7 @@ mod tests {
     fn only_the_name_and_the_selector_are_kept() {
         let (metadata, spec) = (json!({"name": "web"}), json!({"selector": {"app": "web"}}));
         let expected = json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec});
-        assert_eq!(skim_object(SERVICE), Some(expected));
+        assert_eq!(parse_essential_fields(SERVICE), Some(expected));
     }
 
     #[test]
@@ -156,7 +161,7 @@ mod tests {
             "---\na: 1",
             &deep,
         ] {
-            assert_eq!(skim_object(&format!("{SERVICE}{rest}\n")), None, "{rest}");
+            assert_eq!(parse_essential_fields(&format!("{SERVICE}{rest}\n")), None, "{rest}");
         }
     }
 }

@@ -37,7 +37,7 @@ impl Position {
     pub(crate) const START: Self = Self { line: 1, column: 1, byte: 0 };
 
     /// Returns the position after `text`, given that `text` starts at this position.
-    pub(crate) fn after(self, text: &str) -> Self {
+    pub(crate) fn advanced_past(self, text: &str) -> Self {
         let byte = self.byte + text.len();
         match text.rsplit_once('\n') {
             Some((above, last)) => {
@@ -49,7 +49,7 @@ impl Position {
     }
 
     /// Converts a position within an excerpt to a position in the file, in which the excerpt begins at `excerpt_start`.
-    pub(crate) fn moved_to(self, excerpt_start: Self) -> Self {
+    pub(crate) fn offset_by(self, excerpt_start: Self) -> Self {
         let column = if self.line == 1 { excerpt_start.column + self.column - 1 } else { self.column };
         Self { line: excerpt_start.line + self.line - 1, column, byte: excerpt_start.byte + self.byte }
     }
@@ -57,17 +57,17 @@ impl Position {
 
 impl Span {
     /// Returns an empty span at `position`.
-    pub(crate) fn at(position: Position) -> Self {
+    pub(crate) fn empty_at(position: Position) -> Self {
         Self { start: position, end: position }
     }
 
     /// Converts a span within an excerpt to a span in the file, in which the excerpt begins at `excerpt_start`.
-    pub(crate) fn moved_to(self, excerpt_start: Position) -> Self {
-        Self { start: self.start.moved_to(excerpt_start), end: self.end.moved_to(excerpt_start) }
+    pub(crate) fn offset_by(self, excerpt_start: Position) -> Self {
+        Self { start: self.start.offset_by(excerpt_start), end: self.end.offset_by(excerpt_start) }
     }
 
     /// Returns the span from `column` to the end of the line numbered `line`, without trailing white space.
-    pub(crate) fn of_line(text: &str, line: usize, column: usize) -> Self {
+    pub(crate) fn from_column_to_line_end(text: &str, line: usize, column: usize) -> Self {
         let mut byte = 0;
         for (index, line_text) in text.split_inclusive('\n').enumerate() {
             if index + 1 == line {
@@ -75,11 +75,11 @@ impl Span {
                 let before =
                     line_text.char_indices().nth(column.saturating_sub(1)).map_or(line_text.len(), |(at, _)| at);
                 let start = Position { line, column, byte: byte + before };
-                return Self { start, end: start.after(line_text.get(before..).unwrap_or_default()) };
+                return Self { start, end: start.advanced_past(line_text.get(before..).unwrap_or_default()) };
             }
             byte += line_text.len();
         }
-        Self::at(Position { line, column, byte })
+        Self::empty_at(Position { line, column, byte })
     }
 }
 
@@ -97,11 +97,11 @@ mod tests {
     #[test]
     fn positions_count_lines_characters_and_bytes() {
         let text = "a: é\nbc: d  \n";
-        assert_eq!(Position::START.after("a: é"), Position { line: 1, column: 5, byte: 5 });
-        assert_eq!(Position::START.after(text), Position { line: 3, column: 1, byte: text.len() });
-        let span = Span::of_line(text, 2, 5);
+        assert_eq!(Position::START.advanced_past("a: é"), Position { line: 1, column: 5, byte: 5 });
+        assert_eq!(Position::START.advanced_past(text), Position { line: 3, column: 1, byte: text.len() });
+        let span = Span::from_column_to_line_end(text, 2, 5);
         assert_eq!((span.start.byte, span.end.byte), (10, 11));
         let start = Position { line: 7, column: 1, byte: 100 };
-        assert_eq!(span.moved_to(start).start, Position { line: 8, column: 5, byte: 110 });
+        assert_eq!(span.offset_by(start).start, Position { line: 8, column: 5, byte: 110 });
     }
 }

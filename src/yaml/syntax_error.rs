@@ -2,35 +2,35 @@
 
 use std::sync::Arc;
 
-use super::build::BuildError;
+use super::build::YamlParseError;
 use super::diagnostic::Diagnostic;
-use super::hint::find_invisible;
-use super::part::Part;
+use super::hint::describe_invisible_character;
+use super::part::DocumentRange;
 use super::span::{Position, Span};
 
 /// Longer messages are truncated, because a long quotation does not help the user.
-const MAX_MESSAGE: usize = 200;
+const MAX_MESSAGE_LENGTH: usize = 200;
 
 /// The reason why a document can't be parsed. The span is relative to the start of the document.
 #[derive(Debug)]
-pub(crate) struct SyntaxError {
+pub(crate) struct DocumentSyntaxError {
     pub(crate) span: Option<Span>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
 }
 
-impl SyntaxError {
+impl DocumentSyntaxError {
     /// Converts an error of the JSON parser.
-    pub(crate) fn of_json(text: &str, error: &serde_json::Error) -> Self {
-        let span = Span::of_line(text, error.line().max(1), error.column().max(1));
+    pub(crate) fn from_json_error(text: &str, error: &serde_json::Error) -> Self {
+        let span = Span::from_column_to_line_end(text, error.line().max(1), error.column().max(1));
         let parser_message = error.to_string();
         let parser_message = parser_message.split(" at line ").next().unwrap_or_default();
-        Self { span: Some(Span::at(span.start)), message: format!("not JSON: {parser_message}"), help: None }
+        Self { span: Some(Span::empty_at(span.start)), message: format!("not JSON: {parser_message}"), help: None }
     }
 
     /// Converts an error of the YAML parser, and detects common causes such as merge conflicts, tabs and templates.
-    pub(super) fn of_yaml(text: &str, error: &BuildError) -> Self {
-        if let Some(conflict) = merge_conflict(text) {
+    pub(super) fn from_yaml_error(text: &str, error: &YamlParseError) -> Self {
+        if let Some(conflict) = find_merge_conflict(text) {
             return conflict;
         }
         let Position { mut line, mut column, .. } = error.at;
@@ -41,43 +41,48 @@ impl SyntaxError {
             (line, column) = (line + below, 1);
         }
         let source_line = text.lines().nth(line - 1).unwrap_or_default();
-        if let Some(column) = template_column(source_line) {
+        if let Some(column) = find_unquoted_template_column(source_line) {
             let message = "a template, not a manifest".to_owned();
-            let span = Span::at(Span::of_line(text, line, column).start);
-            return Self { span: Some(span), message, help: Some(RENDER.to_owned()) };
+            let span = Span::empty_at(Span::from_column_to_line_end(text, line, column).start);
+            return Self { span: Some(span), message, help: Some(RENDER_TEMPLATE_HELP.to_owned()) };
         }
         let above = text.lines().nth(line.saturating_sub(2)).unwrap_or_default();
-        let (message, help) = match find_invisible(source_line).or_else(|| find_invisible(above)) {
-            Some(character) => {
-                let help = format!("this line or the one above has {character}: type it again");
-                (error.message.clone(), Some(help))
-            }
-            None => explain(source_line, &error.message),
-        };
-        let span = Span::at(Span::of_line(text, line, column).start);
-        Self { span: Some(span), message, help: help.or_else(|| suspect_template(text)) }
+        let (message, help) =
+            match describe_invisible_character(source_line).or_else(|| describe_invisible_character(above)) {
+                Some(character) => {
+                    let help = format!("this line or the one above has {character}: type it again");
+                    (error.message.clone(), Some(help))
+                }
+                None => explain_parser_error(source_line, &error.message),
+            };
+        let span = Span::empty_at(Span::from_column_to_line_end(text, line, column).start);
+        Self { span: Some(span), message, help: help.or_else(|| suggest_rendering_template(text)) }
     }
 
-    pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: Part) -> Diagnostic {
-        let span = self.span.unwrap_or(Span::at(Position::START)).moved_to(part.position());
-        let message = shortened(self.message);
+    pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: DocumentRange) -> Diagnostic {
+        let span = self.span.unwrap_or(Span::empty_at(Position::START)).offset_by(part.start_position());
+        let message = truncate_for_message(self.message);
         Diagnostic { file: Some(Arc::clone(file)), span: Some(span), message, help: self.help, ..Diagnostic::default() }
     }
 }
 
 /// Truncates a long text that is shown to the user, and appends `…`.
-pub(crate) fn shortened(text: String) -> String {
-    if text.len() > MAX_MESSAGE { text.chars().take(MAX_MESSAGE).chain(['…']).collect() } else { text }
+pub(crate) fn truncate_for_message(text: String) -> String {
+    if text.len() > MAX_MESSAGE_LENGTH { text.chars().take(MAX_MESSAGE_LENGTH).chain(['…']).collect() } else { text }
 }
 
 /// The advice for a file that is an unrendered Helm template.
-const RENDER: &str = "render it first: `helm template … | plimsoll check -`";
+const RENDER_TEMPLATE_HELP: &str = "render it first: `helm template … | plimsoll check -`";
 
 /// Returns an error at the first conflict marker of Git; `None` if the text has no such marker.
-fn merge_conflict(text: &str) -> Option<SyntaxError> {
+fn find_merge_conflict(text: &str) -> Option<DocumentSyntaxError> {
     let index = text.lines().position(is_conflict_marker)?;
-    let span = Span::of_line(text, index + 1, 1);
-    Some(SyntaxError { span: Some(span), message: "a merge conflict that nobody has resolved".to_owned(), help: None })
+    let span = Span::from_column_to_line_end(text, index + 1, 1);
+    Some(DocumentSyntaxError {
+        span: Some(span),
+        message: "a merge conflict that nobody has resolved".to_owned(),
+        help: None,
+    })
 }
 
 fn is_indented_with_tab(line: &str) -> bool {
@@ -89,7 +94,7 @@ fn is_conflict_marker(line: &str) -> bool {
 }
 
 /// Returns the column, from 1, of the line's first `{{`; `None` if there is none, or if it is in quotes or a comment.
-fn template_column(line: &str) -> Option<usize> {
+fn find_unquoted_template_column(line: &str) -> Option<usize> {
     let (before, _) = line.split_once("{{")?;
     let is_open = |quote: char| before.matches(quote).count() % 2 == 1;
     (!is_open('"') && !is_open('\'') && !before.contains('#')).then(|| before.chars().count() + 1)
@@ -97,13 +102,13 @@ fn template_column(line: &str) -> Option<usize> {
 
 /// Returns advice to render the text if any line has an unquoted `{{`, because a template may be the cause of an error
 /// on another line.
-fn suspect_template(text: &str) -> Option<String> {
-    let line = text.lines().position(|line| template_column(line).is_some())?;
-    Some(format!("if the `{{{{` on line {} of the document starts a template, {RENDER}", line + 1))
+fn suggest_rendering_template(text: &str) -> Option<String> {
+    let line = text.lines().position(|line| find_unquoted_template_column(line).is_some())?;
+    Some(format!("if the `{{{{` on line {} of the document starts a template, {RENDER_TEMPLATE_HELP}", line + 1))
 }
 
 /// Returns a message and optional advice for an error that the parser reported on `source_line`.
-fn explain(source_line: &str, parser_message: &str) -> (String, Option<String>) {
+fn explain_parser_error(source_line: &str, parser_message: &str) -> (String, Option<String>) {
     if parser_message.contains("tabs disallowed") || is_indented_with_tab(source_line) {
         return ("YAML is indented with spaces, not with tabs".to_owned(), None);
     }
@@ -117,12 +122,14 @@ fn explain(source_line: &str, parser_message: &str) -> (String, Option<String>) 
     {
         return (parser_message.to_owned(), None);
     }
-    read_key(source_line)
-        .map_or_else(|| (parser_message.to_owned(), None), |key| explain_field(key, source_line, parser_message))
+    parse_leading_key(source_line).map_or_else(
+        || (parser_message.to_owned(), None),
+        |key| explain_error_in_field(key, source_line, parser_message),
+    )
 }
 
 /// Returns the advice to put the value of `key` in quotes, for a value that YAML misreads.
-pub(crate) fn quote(key: &str) -> String {
+pub(crate) fn format_quoting_help(key: &str) -> String {
     if matches!(key, "expression" | "messageExpression") {
         "put the expression in quotes, or write it as a block after `|`".to_owned()
     } else {
@@ -131,23 +138,23 @@ pub(crate) fn quote(key: &str) -> String {
 }
 
 /// Returns the key of a `key: value` line; `None` for any other line.
-fn read_key(line: &str) -> Option<&str> {
+fn parse_leading_key(line: &str) -> Option<&str> {
     let (key, value) = line.trim_start().trim_start_matches("- ").split_once(':')?;
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     (is_word && (value.is_empty() || value.starts_with(' '))).then_some(key)
 }
 
-fn explain_field(key: &str, line: &str, parser_message: &str) -> (String, Option<String>) {
+fn explain_error_in_field(key: &str, line: &str, parser_message: &str) -> (String, Option<String>) {
     let value = line.split_once(':').map_or("", |(_, value)| value.trim());
     let is_expression = matches!(key, "expression" | "messageExpression");
     if value.contains(": ") && !value.starts_with(['{', '[']) {
         let message = format!("YAML reads the `: ` in the text of `{key}` as the end of another key");
-        return (message, Some(quote(key)));
+        return (message, Some(format_quoting_help(key)));
     }
     if is_expression || value.starts_with(['*', '&', '%', '@', '`']) {
         let first = value.chars().next().unwrap_or_default();
         let message = format!("YAML reads a text that starts with `{first}` in its own way: {parser_message}");
-        return (message, Some(quote(key)));
+        return (message, Some(format_quoting_help(key)));
     }
     if parser_message.starts_with("mapping values are not allowed") {
         let message = format!("unexpected `{key}`: the line above already has a value");
@@ -160,13 +167,13 @@ fn explain_field(key: &str, line: &str, parser_message: &str) -> (String, Option
 mod tests {
     use std::sync::Arc;
 
-    use crate::yaml::parse::read_part;
-    use crate::yaml::part::split_parts;
+    use crate::yaml::parse::parse_document;
+    use crate::yaml::part::split_documents;
 
     /// Returns the line and the message of the first error in a text of one document.
     fn first_error(text: &str) -> (usize, String) {
-        let [part] = split_parts(text.as_bytes())[..] else { panic!("{text}") };
-        let mut errors = read_part(&Arc::from("a.yaml"), text.as_bytes(), part).errors.into_iter();
+        let [part] = split_documents(text.as_bytes())[..] else { panic!("{text}") };
+        let mut errors = parse_document(&Arc::from("a.yaml"), text.as_bytes(), part).errors.into_iter();
         let error = errors.next().unwrap_or_else(|| panic!("nothing is wrong with {text}"));
         // Digits are removed, because a message may contain the number of an earlier line.
         (error.span.map_or(0, |span| span.start.line), error.message.replace(char::is_numeric, ""))

@@ -7,7 +7,7 @@ use super::span::Position;
 /// Returns the position in `text` that follows `value_prefix`, a prefix of the value of the scalar at `start`.
 ///
 /// Block scalars and multi-line scalars change white space but keep all other characters, so only those are counted.
-pub(crate) fn position_in_text(
+pub(crate) fn locate_in_scalar(
     text: &str,
     start: Position,
     style: ScalarStyle,
@@ -23,17 +23,17 @@ pub(crate) fn position_in_text(
     let mut remaining = value_prefix.chars().filter(|letter| !letter.is_whitespace()).count();
     while let Some((at, letter)) = letters.next() {
         let letter = match (quote, letter) {
-            (Some('"'), '\\') => unescape_letter(letters.next()?.1),
+            (Some('"'), '\\') => unescape_white_space(letters.next()?.1),
             // Inside single quotes, `''` stands for one quote.
             (Some('\''), '\'') if letters.next_if(|(_, next)| *next == '\'').is_some() => '\'',
-            (Some(quote), letter) if letter == quote => return Some(start.after(written.get(..at)?)),
+            (Some(quote), letter) if letter == quote => return Some(start.advanced_past(written.get(..at)?)),
             (_, letter) => letter,
         };
         if letter.is_whitespace() {
             continue;
         }
         if remaining == 0 {
-            return Some(start.after(written.get(..at)?));
+            return Some(start.advanced_past(written.get(..at)?));
         }
         remaining -= 1;
     }
@@ -41,6 +41,6 @@ pub(crate) fn position_in_text(
 }
 
 /// Returns a space for the escapes `n`, `t` and `r`, which stand for white space, and any other character unchanged.
-fn unescape_letter(escaped: char) -> char {
+fn unescape_white_space(escaped: char) -> char {
     if matches!(escaped, 'n' | 't' | 'r') { ' ' } else { escaped }
 }

@@ -8,35 +8,35 @@ use serde_json::{Map, Number, Value};
 
 /// A JSON value whose whole floats are deserialized as integers. With `LENIENT`, the last value of a duplicate key
 /// wins; without it, a duplicate key is an error.
-pub(crate) struct Tree<const LENIENT: bool>(pub(crate) Value);
+pub(crate) struct NormalizedJson<const LENIENT: bool>(pub(crate) Value);
 
 /// The nesting limit, which prevents a stack overflow. No real object is nested deeper.
 pub(crate) const MAX_DEPTH: usize = 100;
 
 /// The end of the error message for a duplicate key.
-pub(crate) const TWICE: &str = "is duplicated in this mapping";
+pub(crate) const DUPLICATE_KEY_MESSAGE: &str = "is duplicated in this mapping";
 
 /// An `f64` represents every integer up to this value (2^53) exactly.
-const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 /// Converts a float to a JSON number, which is an integer if the float is whole.
 #[expect(clippy::cast_possible_truncation, reason = "it is whole and below 2^53")]
-pub(super) fn number_of_float(value: f64) -> Value {
-    if value.fract() == 0.0 && value.abs() <= LARGEST_EXACT {
+pub(super) fn float_to_json_number(value: f64) -> Value {
+    if value.fract() == 0.0 && value.abs() <= MAX_EXACT_INTEGER {
         return (value as i64).into();
     }
     Number::from_f64(value).map_or(Value::Null, Value::Number)
 }
 
-impl<'de, const LENIENT: bool> Deserialize<'de> for Tree<LENIENT> {
+impl<'de, const LENIENT: bool> Deserialize<'de> for NormalizedJson<LENIENT> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Any::<LENIENT>).map(Self)
+        deserializer.deserialize_any(NormalizedJsonVisitor::<LENIENT>).map(Self)
     }
 }
 
-struct Any<const LENIENT: bool>;
+struct NormalizedJsonVisitor<const LENIENT: bool>;
 
-impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
+impl<'de, const LENIENT: bool> Visitor<'de> for NormalizedJsonVisitor<LENIENT> {
     type Value = Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -65,7 +65,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
-        Ok(number_of_float(value))
+        Ok(float_to_json_number(value))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Value, E> {
@@ -94,7 +94,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
         let mut list = Vec::new();
-        while let Some(Tree::<LENIENT>(item)) = items.next_element()? {
+        while let Some(NormalizedJson::<LENIENT>(item)) = items.next_element()? {
             list.push(item);
         }
         list.shrink_to_fit();
@@ -105,13 +105,13 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
         let mut fields: Vec<(String, Value)> = Vec::new();
         while let Some(key) = entries.next_key::<String>()? {
-            let Tree::<LENIENT>(value) = entries.next_value()?;
+            let NormalizedJson::<LENIENT>(value) = entries.next_value()?;
             fields.push((key, value));
         }
         let mut map = Map::with_capacity(fields.len());
         for (key, value) in fields {
             if !LENIENT && map.contains_key(&key) {
-                return Err(de::Error::custom(format_args!("key `{key}` {TWICE}")));
+                return Err(de::Error::custom(format_args!("key `{key}` {DUPLICATE_KEY_MESSAGE}")));
             }
             map.insert(key, value);
         }

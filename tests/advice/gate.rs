@@ -31,7 +31,7 @@ const EXCUSED: [(&str, &str); 6] = [
 
 /// Lists the findings for which the gate fails the step from one state to another.
 fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Finding> {
-    let (olds, news) = (before.set.workloads(), after.set.workloads());
+    let (olds, news) = (before.set.redis_workloads(), after.set.redis_workloads());
     let mut found: Vec<DetailedFinding> = Vec::new();
     for old in &olds {
         let Some(new) = news.iter().find(|new| new.workload.object == old.workload.object) else { continue };
@@ -64,10 +64,10 @@ impl Tally {
     fn follow_alternatives(&mut self, input: &Input, setting: &Setting) {
         let policies = &setting.policies;
         let before = State::of(setting.declare(input.objects.clone()), policies);
-        let workloads = before.set.workloads();
+        let workloads = before.set.redis_workloads();
         for workload in &workloads {
             let kind = (&workload.name().kind, workload.workload.topology);
-            for advised in workload.find_fixable(policies, FixTrust::Conditional) {
+            for advised in workload.list_fixable_findings(policies, FixTrust::Conditional) {
                 if advised.action.is_none() {
                     continue;
                 }
@@ -91,8 +91,8 @@ impl Tally {
     fn follow_decision(&mut self, fails: &Input, fixed: &Input, setting: &Setting) {
         let policies = &setting.policies;
         let [before, after] = [fails, fixed].map(|input| State::of(input.objects.clone(), policies));
-        for workload in before.set.workloads() {
-            for advised in workload.find_fixable(policies, FixTrust::Conditional) {
+        for workload in before.set.redis_workloads() {
+            for advised in workload.list_fixable_findings(policies, FixTrust::Conditional) {
                 if advised.finding.rule.as_str() != fails.name || !advised.alternatives.is_empty() {
                     continue;
                 }

@@ -41,7 +41,7 @@ fn follow_release(walk: &mut Walk, helm: &Path, chart: &Path, values: &Value, se
         let policies = &setting.policies;
         let before = &State::of(setting.declare(objects.clone()), policies);
         let place = format!("{name} under {}", setting.name);
-        for workload in before.set.workloads() {
+        for workload in before.set.redis_workloads() {
             let (model, object) = (&workload.workload, workload.object());
             let found = list_fixable_findings(
                 policies,

@@ -20,7 +20,7 @@ pub(super) struct State {
 impl State {
     pub(super) fn of(objects: Vec<Value>, policies: &Policies) -> Self {
         let set = ManifestSet::from_text("input.yaml", &write_stream(&objects), None);
-        let findings = set.workloads().iter().flat_map(|workload| workload.judge(policies)).collect();
+        let findings = set.redis_workloads().iter().flat_map(|workload| workload.judge(policies)).collect();
         Self { objects, set, findings }
     }
 
@@ -60,7 +60,7 @@ impl Outcome<'_> {
                 faults.push(format!("the webhook then denies it for {}: {}", finding.rule, finding.message));
             }
         }
-        let (olds, news) = (self.before.set.workloads(), self.after.set.workloads());
+        let (olds, news) = (self.before.set.redis_workloads(), self.after.set.redis_workloads());
         for old in &olds {
             match news.iter().find(|new| new.workload.object == old.workload.object) {
                 Some(new) => faults.extend(self.find_harm(old, new).into_iter().chain(self.find_loss(old, new))),
@@ -73,8 +73,8 @@ impl Outcome<'_> {
     /// Returns a harm that `check --before` finds, unless the advice begins with the step that averts it.
     fn find_harm(&self, old: &ManifestWorkload, new: &ManifestWorkload) -> Option<String> {
         let before = WorkloadBeforeChange::new(&old.workload, old.object(), old.inventory());
-        let harms = new.decide_with(self.policies, |policies, part| {
-            judge_manifest_change(policies, part, before, new.manifests())
+        let harms = new.judge_in_detail_with(self.policies, |policies, part| {
+            judge_manifest_change(policies, part, before, new.inventory_without_operator_objects())
         });
         let mut harms = harms.iter().map(|harm| &harm.judged.finding);
         let harm = harms.find(|harm| harm.severity >= Severity::Medium && !self.averts(&harm.rule))?;
@@ -88,10 +88,12 @@ impl Outcome<'_> {
     /// Returns a loss that no announcement excuses.
     fn find_loss(&self, old: &ManifestWorkload, new: &ManifestWorkload) -> Option<String> {
         let (old_server, new_server) = (old.workload.servers().next()?, new.workload.servers().next()?);
-        let purpose = old.purpose(self.policies);
-        let is_alone = old.workload.topology == Topology::Standalone && self.before.set.workloads().len() == 1;
+        let purpose = old.find_purpose(self.policies);
+        let is_alone = old.workload.topology == Topology::Standalone && self.before.set.redis_workloads().len() == 1;
         if saves(old_server) == Some(true) && saves(new_server) == Some(false) {
-            if old.workload.topology != Topology::Standalone || purpose.as_ref().is_some_and(KnownPurpose::keeps_keys) {
+            if old.workload.topology != Topology::Standalone
+                || purpose.as_ref().is_some_and(KnownPurpose::is_queue_or_store)
+            {
                 return Some("it turns persistence off where data must stay".to_owned());
             }
             let mut next = self.after.list_new(self.before).into_iter().filter_map(|it| rules::entry(&it.finding.rule));
@@ -100,12 +102,12 @@ impl Outcome<'_> {
             }
         }
         let gains_claim = !has_claim(old_server) && has_claim(new_server);
-        let may_start_empty = purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys)
+        let may_start_empty = purpose.as_ref().is_some_and(KnownPurpose::is_known_to_tolerate_eviction)
             || old.workload.is_permanent_replica_of_other_workload(old_server);
         if gains_claim && !may_start_empty && !self.averts("data-left-behind") {
             return Some("it starts on an empty claim, and has no step for the keys".to_owned());
         }
-        let is_cache = purpose.is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
+        let is_cache = purpose.is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
         if is_cache && is_alone && gains_claim && saves(old_server) == Some(true) {
             return Some("it buys a volume for a declared cache".to_owned());
         }

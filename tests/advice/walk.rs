@@ -51,12 +51,12 @@ impl Walk {
         let policies = &setting.policies;
         let objects = setting.declare(input.objects.clone());
         let set = ManifestSet::from_text("input.yaml", &write_stream(&objects), None);
-        let workloads = set.workloads();
+        let workloads = set.redis_workloads();
         let judged = OnceCell::new();
         let place = format!("{} under {}", input.name, setting.name);
         for workload in &workloads {
             for advised in
-                workload.find_fixable(policies, FixTrust::Conditional).iter().filter(|it| it.action.is_some())
+                workload.list_fixable_findings(policies, FixTrust::Conditional).iter().filter(|it| it.action.is_some())
             {
                 for alternative in advised.suggestions() {
                     if !self.is_due(scope, workload, &shape_of(advised, alternative)) {
@@ -124,10 +124,10 @@ pub(super) fn apply(
     alternative: &Alternative,
     policies: &Policies,
 ) -> Option<Vec<Value>> {
-    let set = workload.set();
+    let set = workload.manifest_set();
     let due = [PendingFileFix {
         workload,
-        owner: set.find_id(workload, workload.name())?,
+        owner: set.find_document_id_for_workload(workload, workload.name())?,
         fixable: advised.clone(),
         chosen: alternative.clone(),
     }];
@@ -168,13 +168,13 @@ fn take_less(workload: &ManifestWorkload, advised: &FixableFinding, alternative:
     for edit in &mut less.edits {
         let Edit::Set { at, value, .. } = edit else { continue };
         let is_lowered = at
-            .find(workload.resource())
+            .find(workload.written_object())
             .is_some_and(|old| bytes(old).is_none_or(|old| Some(old) > bytes(value) || old < ROUNDING));
         match at.segments().last()?.as_str() {
             "replicas" | "minReplicas" if value.as_u64() > Some(1) => *value = (value.as_u64()? - 1).into(),
             "memory" | "storage" if !is_applied && !is_lowered => {
                 let amount = (bytes(value)? / 50 * 49).checked_sub(ROUNDING)?;
-                if at.find(workload.resource()).and_then(bytes) >= Some(amount) {
+                if at.find(workload.written_object()).and_then(bytes) >= Some(amount) {
                     return None; // The whole increase is within the rounding.
                 }
                 *value = amount.to_string().into();

@@ -59,7 +59,7 @@ impl OutageEvidence {
     pub(crate) fn from_cluster_dump(dump: &ManifestSet, workloads: &[MonitoredWorkload]) -> Self {
         let mut evidence = Self::default();
         // An empty list leaves no trace in a dump, so a dump with Events is assumed to include all Pods too.
-        let has_pods = dump.of_kind("Pod").chain(dump.of_kind("Event")).next().is_some();
+        let has_pods = dump.objects_of_kind("Pod").chain(dump.objects_of_kind("Event")).next().is_some();
         for workload in workloads {
             evidence.advance_now_to_latest_timestamp(workload.stored.as_ref().unwrap_or(&workload.resource));
             evidence.pods.entry(workload.name.clone()).or_default();
@@ -67,18 +67,18 @@ impl OutageEvidence {
                 evidence.pod_names_by_namespace.entry(workload.name.namespace.clone()).or_default();
             }
         }
-        for pod in dump.of_kind("Pod") {
+        for pod in dump.objects_of_kind("Pod") {
             evidence.advance_now_to_latest_timestamp(pod);
             evidence.add_pod(pod);
         }
-        for node in dump.of_kind("Node") {
+        for node in dump.objects_of_kind("Node") {
             evidence.advance_now_to_latest_timestamp(node);
             evidence.nodes.extend([extract_node_name_and_conditions(node)]);
         }
-        for claim in dump.of_kind(CLAIM).filter(|claim| is_claim_unbound(claim)) {
+        for claim in dump.objects_of_kind(CLAIM).filter(|claim| is_claim_unbound(claim)) {
             evidence.unbound_claims.insert(ObjectRef::of(claim), claim.clone());
         }
-        for event in dump.of_kind("Event").filter_map(Event::from_json) {
+        for event in dump.objects_of_kind("Event").filter_map(Event::from_json) {
             evidence.now = evidence.now.max(event.last_seen);
             evidence.events.entry(event.regarding.namespace.clone()).or_default().push(event);
         }

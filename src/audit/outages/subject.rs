@@ -25,10 +25,10 @@ pub(crate) struct MonitoredWorkload {
 
 impl MonitoredWorkload {
     pub(crate) fn from_manifest_workload(workload: &ManifestWorkload) -> Option<Self> {
-        if workload.standing == OwnerRelation::ShrunkPod {
+        if workload.owner_relation == OwnerRelation::ShrunkPod {
             return None; // The Pod's owner is audited too.
         }
-        Self::new(workload.resource(), workload.object(), workload.manifests())
+        Self::new(workload.written_object(), workload.object(), workload.inventory_without_operator_objects())
     }
 
     /// Returns `None` if the workload should have no Pod. `workload` is `resource` itself or one of its components.

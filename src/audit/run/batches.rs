@@ -12,7 +12,7 @@ use crate::audit::restarts::list_pods_with_unexplained_restarts;
 use crate::audit::{RedisPodIndex, read_workload_histories};
 use crate::check::{SourceDetail, add_workloads_to_report};
 use crate::cluster::ReadError;
-use crate::diagnosis::Verdict;
+use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads};
@@ -46,7 +46,7 @@ pub(crate) struct AuditRun<'a> {
 pub(crate) struct LiveQueryResults {
     /// The servers that were queried at an address and belong to no Kubernetes workload.
     pub(crate) servers_without_workload: Vec<Workload>,
-    pub(crate) verdicts: BTreeMap<ObjectRef, Verdict>,
+    pub(crate) verdicts: BTreeMap<ObjectRef, ServerSetVerdict>,
 }
 
 /// The results of the batches so far.
@@ -81,10 +81,10 @@ impl AuditResults {
             let proxy = diagnose_proxies_of_workload(workload, session, evidence.now);
             let mut verdict = verdicts.remove(&workload.workload.object);
             for diagnosis in proxy.iter().chain(verdict.iter().map(|verdict| &verdict.diagnosis)) {
-                add_diagnosis_as_incident(history, workload.name(), workload.made_name(), diagnosis);
+                add_diagnosis_as_incident(history, workload.name(), workload.operator_generated_name(), diagnosis);
             }
             if let (Some(verdict), Some(proxy)) = (&mut verdict, &proxy) {
-                verdict.worsen(proxy);
+                verdict.replace_diagnosis_if_worse(proxy);
             }
             history.verdict = verdict;
         }
@@ -118,7 +118,8 @@ impl AuditResults {
         RolloutMemoryForecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes)
             .add_to_report(&mut self.report);
         add_simulated_creates_to_report(&mut self.report, enforced, reach, &workloads);
-        let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_WORKLOADS_IN_FULL
+        let is_fleet = workloads.iter().filter(|workload| workload.is_plain_or_first_component()).count()
+            > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.advice_for_large_batches } else { ShownAdvice::All };
         let decisions = judge_workloads(&policies.with_shown_advice(shown), &workloads);
@@ -128,19 +129,19 @@ impl AuditResults {
     /// Puts the results of several batches into the order in which the objects were read.
     pub(super) fn sort_in_input_order(&mut self, set: &ManifestSet) {
         let mut workloads: Vec<_> = self.report.workloads.drain(..).zip(self.histories.drain(..)).collect();
-        workloads.sort_by_cached_key(|(reported, _)| set.find_position(&reported.workload.object));
+        workloads.sort_by_cached_key(|(reported, _)| set.find_first_document_id(&reported.workload.object));
         (self.report.workloads, self.histories) = workloads.into_iter().unzip();
-        self.report.rollouts.sort_by_cached_key(|rollout| set.find_position(&rollout.workload));
+        self.report.rollouts.sort_by_cached_key(|rollout| set.find_first_document_id(&rollout.workload));
         if let Some(refusals) = &mut self.report.refusals {
-            refusals.sort_by_cached_key(|refusal| set.find_position(&refusal.workload));
+            refusals.sort_by_cached_key(|refusal| set.find_first_document_id(&refusal.workload));
         }
         self.report.namespaces.sort_by(|memory, other| memory.namespace.cmp(&other.namespace));
     }
 
     /// Records in the report the number of objects read, the objects that were not judged, and the ruleset.
     pub(super) fn record_totals_in_report(&mut self, set: &ManifestSet, policies: &Policies) {
-        self.report.objects = set.objects + self.servers_without_workload.len();
-        self.report.add_unjudged_inputs(set.list_passed_over());
+        self.report.objects = set.object_count + self.servers_without_workload.len();
+        self.report.add_unjudged_inputs(set.list_unjudged_objects());
         self.report.ruleset = policies.newest_ruleset();
     }
 }

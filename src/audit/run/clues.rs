@@ -10,7 +10,9 @@ use crate::audit::outages::OutageEvidence;
 use crate::audit::pods::{FailingContainer, PodState, RedisPodIndex};
 use crate::audit::revisions::{find_previous_revision, list_revisions, revision_kind_for_workload};
 use crate::cluster::{ClusterReader, ContainerRun, ReadError};
-use crate::diagnosis::{Action, Crash, Cure, Diagnosis, LastWords, Revision, ServingState};
+use crate::diagnosis::{
+    CrashingContainer, Diagnosis, KnownFailureMessage, PreviousRevision, RecoveryCommand, RecoveryStep, ServingState,
+};
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
@@ -39,7 +41,7 @@ pub(super) struct IncidentInvestigation<'a> {
     incident: &'a mut Incident,
     pod: &'a PodState,
     container: &'a Container,
-    fatal_log_message: Option<&'static LastWords>,
+    fatal_log_message: Option<&'static KnownFailureMessage>,
     revisions: Vec<Value>,
 }
 
@@ -153,7 +155,7 @@ impl<'a> IncidentInvestigation<'a> {
         };
         for run in runs {
             match reader.read_log_tail(&self.pod.name, &self.container.name, *run).await {
-                Ok(log) => self.fatal_log_message = LastWords::find(&log),
+                Ok(log) => self.fatal_log_message = KnownFailureMessage::find_in_log(&log),
                 Err(ReadError::NotFound) => {}
                 Err(error) => return Err(error),
             }
@@ -179,13 +181,14 @@ impl<'a> IncidentInvestigation<'a> {
         let sources = [
             ("its log", self.fatal_log_message),
             ("the Pod's status", exit.and_then(|exit| exit.fatal_message)),
-            ("an Event", messages.iter().find_map(|message| LastWords::find(message))),
+            ("an Event", messages.iter().find_map(|message| KnownFailureMessage::find_in_log(message))),
         ];
         let is_crash = self.incident.kind == IncidentKind::Crashed;
         let known_error = sources
             .into_iter()
             .find_map(|(source, fatal)| Some((source, fatal.filter(|fatal| !(is_crash && fatal.survives))?)));
-        let older_image = crash.describe_older_image().filter(|_| exit.is_some_and(|exit| exit.code == 1));
+        let older_image =
+            crash.explain_if_image_cannot_read_old_data().filter(|_| exit.is_some_and(|exit| exit.code == 1));
         let is_loading = self.peer_context.verdict.is_some_and(|verdict| verdict.fault == Some(OutageCause::Loading));
         // A server that is running again needs no repair and no restart.
         let is_failing = self.incident.is_down || self.pod.unready_since.is_some() || is_loading;
@@ -207,28 +210,29 @@ impl<'a> IncidentInvestigation<'a> {
 
         if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
             (incident.fault, incident.explanation) = (Some(OutageCause::NewerFormat), older_image);
-            incident.recovery = crash.find_cure(OutageCause::NewerFormat);
+            incident.recovery = crash.find_recovery_step(OutageCause::NewerFormat);
         } else if let Some((source, fatal)) = known_error {
             incident.fault = Some(fatal.fault);
             incident.explanation = Some(format!("{source} says that {}", fatal.meaning));
             // A running server may log the same error about a file that it only receives, so a repair needs an exit.
             let has_ended = is_crash || (is_killed && fatal.fault == OutageCause::Loading);
             let cure = crash
-                .find_cure(fatal.fault)
+                .find_recovery_step(fatal.fault)
                 .filter(|_| (has_ended && is_failing) || fatal.fault == OutageCause::VolumeFull);
             let advice = fatal.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&fatal.advice);
-            incident.recovery = cure.or(incident.recovery.take()).or_else(|| Some(Cure::new(advice, vec![log])));
+            incident.recovery =
+                cure.or(incident.recovery.take()).or_else(|| Some(RecoveryStep::new(advice, vec![log])));
         } else if is_killed && is_failing && is_stuck_loading {
             incident.fault = Some(OutageCause::Loading);
             incident.explanation = Some("its liveness or startup probe kills it while it loads its data".to_owned());
-            incident.recovery = crash.find_cure(OutageCause::Loading);
+            incident.recovery = crash.find_recovery_step(OutageCause::Loading);
         } else if is_killed && !probes.is_empty() {
             incident.fault = Some(OutageCause::ProbeFailed);
             incident.explanation = Some("an Event says that its liveness or startup probe failed".to_owned());
         }
     }
 
-    fn build_crash_context(&self) -> Crash<'a> {
+    fn build_crash_context(&self) -> CrashingContainer<'a> {
         let (workload, PeerContext { workloads, pods, verdict }) = (self.workload, self.peer_context);
         let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory());
         let mut others = pods.list_pods_of_workload(&workload.workload.object);
@@ -237,34 +241,35 @@ impl<'a> IncidentInvestigation<'a> {
         let template = workload.workload.template.find(workload.object());
         let has_master =
             verdict.is_some_and(|diagnosis| matches!(diagnosis.state, ServingState::Serving | ServingState::Degraded));
-        Crash {
+        CrashingContainer {
             workload: &workload.workload,
             object: workload.object(),
             resource: workload.name(),
             container: self.container,
             pod: &self.pod.name,
             previous: self.find_revision_before_crash(),
-            inventory: workload.manifests(),
-            peer: peer.zip(template).and_then(|(peer, template)| query.find_server_in(&peer.name, template)),
-            may_lead: !has_master && query.shape.may_have_replicas(workloads.iter().map(|other| &*other.workload)),
+            inventory: workload.inventory_without_operator_objects(),
+            peer: peer.zip(template).and_then(|(peer, template)| query.build_cli_target_for_pod(&peer.name, template)),
+            may_start_as_master: !has_master
+                && query.shape.may_have_replicas(workloads.iter().map(|other| &*other.workload)),
         }
     }
 
-    fn find_revision_before_crash(&self) -> Option<Revision> {
+    fn find_revision_before_crash(&self) -> Option<PreviousRevision> {
         if self.incident.kind != IncidentKind::Crashed {
             return None;
         }
         let name = &self.workload.workload.object;
-        let saved = self.workload.set().of_kind(revision_kind_for_workload(name));
+        let saved = self.workload.manifest_set().objects_of_kind(revision_kind_for_workload(name));
         find_previous_revision(self.revisions.iter().chain(saved), name, self.pod.unready_since)
     }
 
-    fn build_kubectl_logs_command(&self) -> Action {
+    fn build_kubectl_logs_command(&self) -> RecoveryCommand {
         let mut arguments = vec!["-c", self.container.name.as_str()];
         if self.is_about_exited_container() && self.find_container_state().is_some_and(|state| state.restarts > 0) {
             arguments.push("--previous");
         }
-        Action::kubectl("logs", &self.pod.name, &arguments)
+        RecoveryCommand::kubectl_command("logs", &self.pod.name, &arguments)
     }
 }
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
-    Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects, StoredWorkload, next_rollouts, simulate_creation,
+    NamespaceMemory, NamespaceMode, SideEffects, SimulatedRollout, StoredWorkload, UnderBothPolicies,
+    simulate_creation, simulate_next_rollouts,
 };
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
@@ -33,13 +34,13 @@ pub(super) fn predict_rollouts(
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
-    for (workload, rollout) in workloads.iter().zip(next_rollouts(policies, reach, workloads)) {
-        if !workload.is_first() || workload.standing == OwnerRelation::ShrunkPod {
+    for (workload, rollout) in workloads.iter().zip(simulate_next_rollouts(policies, reach, workloads)) {
+        if !workload.is_plain_or_first_component() || workload.owner_relation == OwnerRelation::ShrunkPod {
             continue; // This workload's Pods are counted with another entry of `workloads`.
         }
-        let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
-        let Some(Rollout { outcome, rules_fixable_by_adoption: adoptable, side_effects }) = rollout else {
-            all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
+        let (object, old) = (workload.name().clone(), Arc::clone(workload.written_object()));
+        let Some(SimulatedRollout { outcome, rules_fixable_by_adoption: adoptable, side_effects }) = rollout else {
+            all_stored.push(StoredWorkload { object, stored: UnderBothPolicies { new: Arc::clone(&old), old } });
             continue;
         };
         let stays_without_maxmemory = outcome.still_lacks_directive("maxmemory");
@@ -52,7 +53,7 @@ pub(super) fn predict_rollouts(
         }
         // A denied update leaves the stored object unchanged.
         let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
-        all_stored.push(StoredWorkload { object: object.clone(), stored: Change { old, new } });
+        all_stored.push(StoredWorkload { object: object.clone(), stored: UnderBothPolicies { old, new } });
         rollouts.push(NextRollout {
             workload: object,
             denied: denied.into_iter().collect(),
@@ -71,8 +72,9 @@ pub(super) fn flag_rollouts_exceeding_nodes(
     largest_node_bytes: u64,
     set: &ManifestSet,
 ) {
-    let outgrown =
-        stored.iter().filter_map(|workload| Some((&workload.object, workload.outgrown(largest_node_bytes, set)?)));
+    let outgrown = stored.iter().filter_map(|workload| {
+        Some((&workload.object, workload.find_pod_request_newly_above(largest_node_bytes, set)?))
+    });
     let outgrown: HashMap<&ObjectRef, u64> = outgrown.collect();
     for rollout in rollouts {
         rollout.exceeds_nodes = outgrown.get(&rollout.workload).copied();
@@ -90,7 +92,7 @@ pub(super) fn add_simulated_creates_to_report(
     let refusals = report.refusals.get_or_insert_default();
     for (workload, creation) in workloads.iter().zip(creations) {
         let Some(creation) = creation else { continue };
-        if workload.standing == OwnerRelation::ShrunkPod {
+        if workload.owner_relation == OwnerRelation::ShrunkPod {
             continue;
         }
         if !creation.denied.is_empty() {
@@ -119,7 +121,7 @@ pub(super) fn list_namespace_modes(
     }
     // A server that was only queried at an address is in no namespace.
     by_namespace.retain(|namespace, _| !namespace.is_empty() && !report.excluded.contains_key(namespace));
-    NamespaceMode::list(policies, installed, by_namespace)
+    NamespaceMode::list_for_namespaces(policies, installed, by_namespace)
 }
 
 /// The predicted rollouts with the memory that they add to each namespace. The stored objects are no longer kept.
@@ -132,13 +134,16 @@ pub(super) struct RolloutMemoryForecast {
 impl RolloutMemoryForecast {
     pub(super) fn new(mut prediction: RolloutPredictions, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
         let stored: Vec<StoredWorkload> =
-            prediction.stored.drain(..).flat_map(|stored| stored.into_workloads(set)).collect();
+            prediction.stored.drain(..).flat_map(|stored| stored.expand_into_components(set)).collect();
         if let Some(nodes) = nodes {
             flag_rollouts_exceeding_nodes(&mut prediction.rollouts, &stored, nodes.largest, set);
         }
-        let lowered =
-            stored.iter().filter(|workload| workload.is_lowered(set)).map(|workload| workload.object.clone()).collect();
-        Self { prediction, namespaces: NamespaceMemory::measure(&stored, set), lowered }
+        let lowered = stored
+            .iter()
+            .filter(|workload| workload.does_new_policy_lower_requests(set))
+            .map(|workload| workload.object.clone())
+            .collect();
+        Self { prediction, namespaces: NamespaceMemory::measure_for_each_namespace(&stored, set), lowered }
     }
 
     pub(super) fn add_to_report(self, report: &mut RunReport) {

@@ -15,7 +15,7 @@ use self::batches::AuditResults;
 use self::forecast::list_namespace_modes;
 use crate::check::{judge_server_without_object, list_findings_on_exceptions};
 use crate::cluster::ReadError;
-use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give};
+use crate::manifests::{ManifestSet, ManifestWorkload, report_namespace_labels_missing_for_workloads};
 use crate::report::{RunReport, WorkloadHistory};
 use crate::yaml::Diagnostic;
 
@@ -84,19 +84,24 @@ impl AuditRun<'_> {
 
     /// Judges the workloads one batch at a time. Takes `set` by value, so that its memory is freed afterwards.
     fn judge_in_batches<C: AuditCommand>(&self, mut set: ManifestSet, command: &C) -> Result<AuditResults, C::Error> {
-        let batches = if self.is_one_batch { vec![set.as_one_batch()] } else { set.split_into_batches(self.policies) };
+        let batches = if self.is_one_batch {
+            vec![set.collect_workloads_into_one_batch()]
+        } else {
+            set.split_workloads_into_batches(self.policies)
+        };
         let mut audited = AuditResults::default();
         audited.cause_search.reads_logs = self.reads_logs;
         for batch in &batches {
-            let mut workloads = set.workloads_of(batch, self.policies);
+            let mut workloads = set.read_workloads_of_batch(batch, self.policies);
             command.retain_selected_workloads(&mut workloads)?;
             let queried = command.query_running_servers(&mut workloads)?;
             audited.add_incident_histories(self, &set, &workloads, queried);
-            let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
+            let unknown: Vec<Diagnostic> =
+                workloads.iter().flat_map(ManifestWorkload::report_unknown_rules_in_ignore_annotation).collect();
             command.print_diagnostics(&unknown);
-            command.print_diagnostics(&find_labels_to_give(self.policies, &workloads));
+            command.print_diagnostics(&report_namespace_labels_missing_for_workloads(self.policies, &workloads));
             audited.add_findings_and_forecast(self, &set, workloads);
-            set.forget_trees();
+            set.free_parsed_json();
         }
         if batches.len() > 1 {
             audited.sort_in_input_order(&set);

@@ -20,14 +20,14 @@ pub(super) fn diagnose_proxies_of_workload(
 ) -> Option<Diagnosis> {
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
     let scene = Scene::new(&context, &workload.workload, workload.object(), workload.inventory());
-    let proxies = FrontProxy::list(&scene, workload.inventory());
+    let proxies = FrontProxy::list_for_workload(&scene, workload.inventory());
     if proxies.is_empty() || workload.workload.replicas.value() == Some(&0) {
         return None;
     }
     let listed = session.map(|session| session.runtime.block_on(list_proxy_pods(&session.reader, &proxies)));
     let pods: Vec<&Value> = match &listed {
         Some(listed) => listed.iter().collect(),
-        None => workload.set().of_kind("Pod").collect(),
+        None => workload.manifest_set().objects_of_kind("Pod").collect(),
     };
     diagnose_proxies(&proxies, &pods, now)
 }
@@ -39,12 +39,12 @@ pub(super) fn add_diagnosis_as_incident(
     component: Option<String>,
     diagnosis: &Diagnosis,
 ) {
-    if !diagnosis.is_incident() {
+    if !diagnosis.should_report_as_incident() {
         return;
     }
     let is_down = diagnosis.state == ServingState::NotServing;
     let kind = if is_down { IncidentKind::NotServing } else { IncidentKind::Degraded };
-    let message = format!("{}: {}", diagnosis.state.words(), diagnosis.message);
+    let message = format!("{}: {}", diagnosis.state.display_name(), diagnosis.message);
     let incident = Incident {
         is_down,
         is_current: true,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::{ClientIndex, Kind, KindRole, Lookup, ObjectRef, json};
-use crate::manifests::Unseen;
+use crate::manifests::UnseenClusterObjects;
 
 /// The hash of an input on which a workload's findings depend: a look-up, or whether a kind is readable. A hash
 /// collision causes a needless evaluation, never a missed one.
@@ -43,7 +43,11 @@ fn hash_dependency(dependency: &impl Hash) -> DependencyHash {
 
 impl PreviousClusterState {
     /// Stores the current objects, and returns the changes since the previous call.
-    pub(super) fn replace_objects_and_diff(&mut self, objects: &[Arc<Value>], unseen: &Unseen) -> ClusterChanges {
+    pub(super) fn replace_objects_and_diff(
+        &mut self,
+        objects: &[Arc<Value>],
+        unseen: &UnseenClusterObjects,
+    ) -> ClusterChanges {
         let mut changes = ClusterChanges::default();
         let mut before = std::mem::take(&mut self.objects);
         for object in objects {

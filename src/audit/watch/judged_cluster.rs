@@ -72,8 +72,9 @@ impl ClusterFindingsCache {
         let mut changes = self.previous_state.replace_objects_and_diff(&objects, &unseen);
         let candidates = index_workload_objects_by_name(&objects);
         let count = objects.len();
-        let input = AuditPassInput { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
-        self.previous_state.replace_clients_and_diff(input.cluster.clients(), &mut changes);
+        let input =
+            AuditPassInput { candidates, cluster: ManifestSet::from_cluster_objects(objects, count, unseen), policies };
+        self.previous_state.replace_clients_and_diff(input.cluster.client_index(), &mut changes);
         self.workloads
             .retain(|name, cached| input.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         self.live.retain(|name, _| input.candidates.contains_key(name));
@@ -83,7 +84,7 @@ impl ClusterFindingsCache {
         // workloads are judged a second time.
         self.sentinel_ties = self.find_sentinel_links(&input);
         self.judge_and_cache_workloads(&input, self.list_workloads_with_changed_sentinel_links());
-        let terminating = input.cluster.of_kind("Namespace").filter(|namespace| is_being_deleted(namespace));
+        let terminating = input.cluster.objects_of_kind("Namespace").filter(|namespace| is_being_deleted(namespace));
         self.terminating_namespaces = terminating.map(|namespace| ObjectRef::of(namespace).name).collect();
         self.suspects = self.list_workloads_lacking_ready_pods(&input);
         let mut findings = self.collect_cluster_findings();

@@ -13,7 +13,7 @@ use super::report_object::ReportObject;
 use crate::engine::{self, Judged, OwnerRelation, Provenance, Redactor, ResourceComponent};
 use crate::kubernetes::{Inventory, Lookup, LookupRecorder, ObjectRef, text_at};
 use crate::live::WorkloadQuery;
-use crate::manifests::has_resource;
+use crate::manifests::is_owning_resource_in_inventory;
 use crate::operators::{self, Expansion};
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 use crate::report::PolicyReportObject;
@@ -118,7 +118,7 @@ fn judge_workload(
 ) -> Option<ObjectFindings> {
     let mut workload = policies.read_workload(object, cluster)?;
     let relation = OwnerRelation::for_workload(&workload, object, cluster);
-    if relation == OwnerRelation::Child || has_resource(object, cluster) {
+    if relation == OwnerRelation::Child || is_owning_resource_in_inventory(object, cluster) {
         return None;
     }
     let peers = vec![(workload.peer(), Arc::clone(object))];
@@ -151,13 +151,14 @@ fn judge_operator_resource(
 ) -> ObjectFindings {
     let surroundings = Surroundings::from(cluster).with_image_aliases(policies.image_aliases());
     let (mut results, mut judged) = (ObjectFindings::default(), Vec::new());
-    for (component, mut workload) in expansion.read(surroundings) {
+    for (component, mut workload) in expansion.into_components_with_models(surroundings) {
         let peer = workload.peer();
         workload.tie(sentinel_links.get(results.peers.len()).unwrap_or(&Ties::default()));
         results.peers.push((peer, Arc::clone(&component.object)));
         if let Some(round) = round {
-            let query = WorkloadQuery::new(&workload, &component.object, &component.inventory(cluster));
-            results.queries.push(query.in_resource(&component.resource, results.peers.len() == 1));
+            let query =
+                WorkloadQuery::new(&workload, &component.object, &component.inventory_with_generated_objects(cluster));
+            results.queries.push(query.into_operator_component(&component.resource, results.peers.len() == 1));
             round.add_server_replies_to_workload(&mut workload);
         }
         let relation = OwnerRelation::NoOwner;

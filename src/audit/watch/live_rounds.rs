@@ -13,13 +13,16 @@ use super::status::AuditStatus;
 use super::verdicts::DiagnosisHistory;
 use crate::audit::proxies::{diagnose_proxies, list_proxy_pods};
 use crate::cluster::ClusterReader;
-use crate::diagnosis::Verdict;
+use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
-use crate::live::{Access, Asker, Credentials, Observation, ServerAddress, Survey, Surveyed, WorkloadQuery};
+use crate::live::{
+    ConnectionSettings, ServerAddress, ServerCredentials, ServerQuerier, ServerSurvey, SurveyResult, WorkloadAnswers,
+    WorkloadQuery,
+};
 use crate::workload::Workload;
 
 /// A callback that rereads the password and certificate files. It returns `None` if they can be read only once.
-type ReloadCredentials = Box<dyn Fn() -> Option<Result<(Access, Credentials), String>>>;
+type ReloadCredentials = Box<dyn Fn() -> Option<Result<(ConnectionSettings, ServerCredentials), String>>>;
 
 /// The settings of `audit --watch --live`.
 pub(crate) struct LiveQuerySettings {
@@ -28,8 +31,8 @@ pub(crate) struct LiveQuerySettings {
     pub(crate) addresses: Vec<ServerAddress>,
     /// The pause between two rounds of queries to the running servers.
     pub(crate) interval: Duration,
-    pub(crate) access: Access,
-    pub(crate) credentials: Credentials,
+    pub(crate) access: ConnectionSettings,
+    pub(crate) credentials: ServerCredentials,
     pub(crate) reload: ReloadCredentials,
 }
 
@@ -38,14 +41,14 @@ pub(crate) struct LiveQuerySettings {
 pub(super) struct LiveQueryRound {
     /// The round's sequence number, from 1; 0 until the first round has ended.
     pub(super) number: u64,
-    pub(super) observations: BTreeMap<ObjectRef, Observation>,
+    pub(super) observations: BTreeMap<ObjectRef, WorkloadAnswers>,
 }
 
 impl LiveQueryRound {
     /// Adds the replies of a workload's servers to its model.
     pub(super) fn add_server_replies_to_workload(&self, workload: &mut Workload) {
         if let Some(observation) = self.observations.get(&workload.object) {
-            observation.clone().add_to(workload);
+            observation.clone().add_to_model(workload);
         }
     }
 }
@@ -61,8 +64,8 @@ impl LiveQuerySettings {
         mut workloads: Receiver<Vec<WorkloadQuery>>,
         rounds: Sender<Arc<LiveQueryRound>>,
     ) {
-        let asker = Asker { access: self.access.clone(), cluster: Some(reader.clone()) };
-        let mut survey = Survey {
+        let asker = ServerQuerier { settings: self.access.clone(), cluster: Some(reader.clone()) };
+        let mut survey = ServerSurvey {
             querier: asker,
             credentials: self.credentials.clone(),
             uses_port_forwards: self.uses_port_forward,
@@ -74,11 +77,11 @@ impl LiveQuerySettings {
         while !rounds.is_closed() {
             self.reload_credentials_into(&mut survey);
             let mut queries = workloads.borrow().clone();
-            for error in self.addresses.iter().filter_map(|address| address.assign(&mut queries).err()) {
+            for error in self.addresses.iter().filter_map(|address| address.add_to_matching_query(&mut queries).err()) {
                 tracing::warn!(%error, "a --live-address is skipped");
             }
-            match survey.run(&queries, &[]).await {
-                Ok(Surveyed { observations, mut verdicts }) => {
+            match survey.query_and_diagnose_servers(&queries, &[]).await {
+                Ok(SurveyResult { observations, mut verdicts }) => {
                     add_proxy_failures_to_verdicts(&mut verdicts, reader, &queries).await;
                     history.record_round_and_update_metrics(verdicts, status);
                     history.write_pending_events(client, &queries).await;
@@ -94,10 +97,10 @@ impl LiveQuerySettings {
     }
 
     /// Rereads the credentials into `survey`, so that a rotated Secret takes effect.
-    fn reload_credentials_into(&self, survey: &mut Survey) {
+    fn reload_credentials_into(&self, survey: &mut ServerSurvey) {
         match (self.reload)() {
             Some(Ok((access, credentials))) => {
-                survey.asker.access = access;
+                survey.querier.settings = access;
                 survey.credentials = credentials;
             }
             Some(Err(error)) => tracing::warn!(%error, "can't reload the credentials; the last valid ones stay in use"),
@@ -107,7 +110,7 @@ impl LiveQuerySettings {
 }
 
 async fn add_proxy_failures_to_verdicts(
-    verdicts: &mut BTreeMap<ObjectRef, Verdict>,
+    verdicts: &mut BTreeMap<ObjectRef, ServerSetVerdict>,
     reader: &ClusterReader,
     queries: &[WorkloadQuery],
 ) {
@@ -115,7 +118,7 @@ async fn add_proxy_failures_to_verdicts(
         let Some(verdict) = verdicts.get_mut(&query.object) else { continue };
         let pods = list_proxy_pods(reader, &query.shape.proxies).await;
         if let Some(diagnosis) = diagnose_proxies(&query.shape.proxies, &Vec::from_iter(&pods), Timestamp::now()) {
-            verdict.worsen(&diagnosis);
+            verdict.replace_diagnosis_if_worse(&diagnosis);
         }
     }
 }

@@ -44,7 +44,7 @@ pub(crate) use self::status::AuditStatus;
 use super::outages::MonitoredWorkload;
 use crate::cluster::{ActivePolicies, ClusterReader, PolicyWatchSnapshot};
 use crate::live::WorkloadQuery;
-use crate::manifests::namespace_labels;
+use crate::manifests::read_namespace_name_and_labels;
 use crate::policy::Policies;
 
 /// The delay between a change and the next audit pass, so that objects that are applied together are judged together.
@@ -157,8 +157,10 @@ impl ContinuousAudit {
         let own = self.uses_cluster_policies.then(|| {
             [list_objects_of_kind(cluster, "RedisPolicy"), list_objects_of_kind(cluster, "RedisPolicyException")]
         });
-        let namespaces: BTreeMap<_, _> =
-            list_objects_of_kind(cluster, "Namespace").iter().filter_map(|object| namespace_labels(object)).collect();
+        let namespaces: BTreeMap<_, _> = list_objects_of_kind(cluster, "Namespace")
+            .iter()
+            .filter_map(|object| read_namespace_name_and_labels(object))
+            .collect();
         let unread = cluster.unread.iter();
         let troubles = unread.map(|(kind, error)| format!("{} can't be read: {error}", kind.plural)).collect();
         PolicyWatchSnapshot { policies_and_exceptions: own, namespaces, watch_errors: troubles }

@@ -21,7 +21,7 @@ use crate::cluster::{
     create_watch_state_channel, watch_kind,
 };
 use crate::kubernetes::{Kind, KindRole};
-use crate::manifests::Unseen;
+use crate::manifests::UnseenClusterObjects;
 use crate::policy::WebhookNamespaceSelectors;
 
 /// The longest wait for a failing watch; after that, the facts that depend on its kind are unknown. This is long enough
@@ -50,7 +50,7 @@ pub(super) struct WatchedClusterSnapshot {
     pub(super) objects: Vec<Arc<Value>>,
     /// The kinds that can't be read, and why.
     pub(super) unread: Vec<(&'static Kind, ReadError)>,
-    pub(super) unseen: Unseen,
+    pub(super) unseen: UnseenClusterObjects,
     pub(super) reach: WebhookNamespaceSelectors,
 }
 

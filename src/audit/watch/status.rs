@@ -92,7 +92,7 @@ impl VerdictLabels {
             namespace: workload.namespace.clone(),
             kind: workload.kind.clone(),
             workload: workload.name.clone(),
-            state: diagnosis.state.name(),
+            state: diagnosis.state.json_name(),
             reason: diagnosis.fault.map(OutageCause::name).unwrap_or_default(),
         }
     }

@@ -14,7 +14,7 @@ use crate::cluster::ReadError;
 use crate::engine::testing::decide;
 use crate::engine::{Hook, Judged, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, ObjectRef};
-use crate::manifests::{ManifestSet, judge_workloads, namespace_labels};
+use crate::manifests::{ManifestSet, judge_workloads, read_namespace_name_and_labels};
 use crate::policy::{Policies, WebhookNamespaceSelectors};
 
 /// The manifests of the test cluster's workloads, including Sentinels that monitor the servers of other workloads.
@@ -127,7 +127,8 @@ impl TestCluster {
             objects.iter().filter(|object| ObjectRef::of(object).group() == "plimsoll.dev").map(|object| &**object);
         let namespaces = objects.iter().filter(|object| object["kind"] == "Namespace");
         let base = Policies::profile("baseline").unwrap();
-        let base = base.with_namespaces(namespaces.filter_map(|object| namespace_labels(object)).collect());
+        let base =
+            base.with_namespaces(namespaces.filter_map(|object| read_namespace_name_and_labels(object)).collect());
         let (policies, refused) = base.of_objects(own);
         assert_eq!(refused, []);
         let now: Timestamp = format!("2027-01-{:02}T12:00:00Z", self.day).parse().unwrap();
@@ -251,11 +252,11 @@ fn an_exception_expires_at_all_doors_on_the_same_day() {
         let report = findings.reports.get(&("shop".to_owned(), "plimsoll-deployment-sessions".to_owned()));
         let is_reported = format!("{report:?}").contains(RULE);
         let WatchedClusterSnapshot { objects, unseen, .. } = world.take_snapshot();
-        let set = ManifestSet::of_cluster(objects, 0, unseen);
+        let set = ManifestSet::from_cluster_objects(objects, 0, unseen);
         let counts = |judged: &[Judged]| {
             judged.iter().any(|judged| judged.finding.rule == *RULE && judged.suppressed_by.is_none())
         };
-        let workloads = set.workloads();
+        let workloads = set.redis_workloads();
         let workload = workloads.iter().find(|workload| workload.workload.object == name).unwrap();
         let is_audited = counts(&workload.judge(&policies));
         let request = Request {
@@ -277,8 +278,8 @@ fn continuous_audit_matches_a_one_off_audit() {
     let world = TestCluster::new();
     let findings = world.run_audit_pass(&mut ClusterFindingsCache::default());
     let WatchedClusterSnapshot { objects, unseen, .. } = world.take_snapshot();
-    let set = ManifestSet::of_cluster(objects, 0, unseen);
-    let workloads = set.workloads();
+    let set = ManifestSet::from_cluster_objects(objects, 0, unseen);
+    let workloads = set.redis_workloads();
     let judged = judge_workloads(&world.policies(), &workloads);
     let counted =
         judged.iter().flatten().map(|decision| &decision.judged).filter(|judged| judged.suppressed_by.is_none());

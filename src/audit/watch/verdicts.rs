@@ -9,7 +9,7 @@ use super::events::{AT_RISK_EVENT, EVENT_RENEWAL_INTERVAL, MAX_EVENT_BURST, writ
 use super::findings::{ROUNDS_TO_CLEAR, ROUNDS_TO_CONFIRM};
 use super::status::{AuditStatus, VerdictLabels};
 use crate::cluster::EventKind;
-use crate::diagnosis::{Diagnosis, ServingState, Verdict};
+use crate::diagnosis::{Diagnosis, ServerSetVerdict, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 
@@ -38,7 +38,7 @@ struct TrackedDiagnosis {
 impl DiagnosisHistory {
     pub(super) fn record_round_and_update_metrics(
         &mut self,
-        verdicts: BTreeMap<ObjectRef, Verdict>,
+        verdicts: BTreeMap<ObjectRef, ServerSetVerdict>,
         status: &AuditStatus,
     ) {
         self.0.retain(|workload, _| verdicts.contains_key(workload));
@@ -68,7 +68,7 @@ impl DiagnosisHistory {
             write_outage_event(client, event, &resource.namespace).await;
             remaining_events -= 1;
             tracked.written = Some(Instant::now());
-            tracked.has_warned = diagnosis.is_incident();
+            tracked.has_warned = diagnosis.should_report_as_incident();
             tracked.recoveries += u64::from(!tracked.has_warned);
         }
     }
@@ -77,7 +77,7 @@ impl DiagnosisHistory {
 impl TrackedDiagnosis {
     fn record_diagnosis(&mut self, diagnosis: Diagnosis) {
         // A server that stops replying has not recovered, so the confirmed incident stays.
-        if diagnosis.may_be_down && self.confirmed.as_ref().is_some_and(Diagnosis::is_incident) {
+        if diagnosis.may_be_down && self.confirmed.as_ref().is_some_and(Diagnosis::should_report_as_incident) {
             self.latest = None;
             return;
         }
@@ -100,7 +100,7 @@ impl TrackedDiagnosis {
         let diagnosis = self.confirmed.as_ref()?;
         match diagnosis.state {
             ServingState::NotServing => Some(&NOT_SERVING_EVENT),
-            ServingState::Degraded if diagnosis.is_incident() => Some(&DEGRADED_EVENT),
+            ServingState::Degraded if diagnosis.should_report_as_incident() => Some(&DEGRADED_EVENT),
             ServingState::Serving if self.has_warned => Some(&SERVING_EVENT),
             _ => None,
         }

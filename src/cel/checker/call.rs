@@ -3,13 +3,13 @@
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
 
-use super::narrow::set_where;
-use super::{CheckError, Checked, Checker, RESULT, Scope, refuse};
+use super::narrow::infer_non_null_paths;
+use super::{ACCUMULATOR_VARIABLE, CheckError, Scope, TypeAndCost, TypeChecker, fail_with_type_error};
 use crate::cel::functions::{FORMAT_QUANTITY, QUANTITY};
 use crate::cel::types::Type;
 
 /// The most characters in a formatted number, including its sign and decimal point.
-const DIGITS: u64 = 32;
+const MAX_NUMBER_LENGTH: u64 = 32;
 
 /// The operands of CEL's ternary operator, `condition ? then : otherwise`.
 struct Conditional<'a> {
@@ -18,283 +18,352 @@ struct Conditional<'a> {
     otherwise: &'a IdedExpr,
 }
 
-impl Checker<'_> {
-    pub(super) fn call(&mut self, node: &IdedExpr, call: &CallExpr, scope: &Scope) -> Result<Checked, CheckError> {
+impl TypeChecker<'_> {
+    pub(super) fn check_call(
+        &mut self,
+        node: &IdedExpr,
+        call: &CallExpr,
+        scope: &Scope,
+    ) -> Result<TypeAndCost, CheckError> {
         if call.target.is_some() {
-            return self.member(node, call, scope);
+            return self.check_method_call(node, call, scope);
         }
         match (call.func_name.as_str(), call.args.as_slice()) {
-            (operators::LOGICAL_AND, [left, right]) => self.logical(left, right, true, scope),
-            (operators::LOGICAL_OR, [left, right]) => self.logical(left, right, false, scope),
+            (operators::LOGICAL_AND, [left, right]) => self.check_logical_operator(left, right, true, scope),
+            (operators::LOGICAL_OR, [left, right]) => self.check_logical_operator(left, right, false, scope),
             (operators::LOGICAL_NOT | operators::NOT_STRICTLY_FALSE, [operand]) => {
-                let operand = self.typed(operand, &Type::Bool, scope)?;
-                Ok(Checked { ty: Type::Bool, cost: operand.cost + 1 })
+                let operand = self.check_expression_has_type(operand, &Type::Bool, scope)?;
+                Ok(TypeAndCost { ty: Type::Bool, cost: operand.cost + 1 })
             }
             (operators::CONDITIONAL, [condition, then, otherwise]) => {
-                self.conditional(node, &Conditional { condition, then, otherwise }, scope)
+                self.check_conditional(node, &Conditional { condition, then, otherwise }, scope)
             }
-            (operators::EQUALS | operators::NOT_EQUALS, [left, right]) => self.equality(node, left, right, scope),
+            (operators::EQUALS | operators::NOT_EQUALS, [left, right]) => self.check_equality(node, left, right, scope),
             (
                 operators::LESS | operators::LESS_EQUALS | operators::GREATER | operators::GREATER_EQUALS,
                 [left, right],
-            ) => self.order(node, left, right, scope),
-            (operators::IN, [left, list]) => self.contained(node, left, list, scope),
-            (operators::ADD, [left, right]) => self.addition(node, left, right, scope),
+            ) => self.check_ordering_comparison(node, left, right, scope),
+            (operators::IN, [left, list]) => self.check_in_operator(node, left, list, scope),
+            (operators::ADD, [left, right]) => self.check_addition(node, left, right, scope),
             (operators::SUBSTRACT | operators::MULTIPLY | operators::DIVIDE, [left, right]) => {
-                self.arithmetic(node, left, right, scope)
+                self.check_arithmetic(node, left, right, scope)
             }
             (operators::MODULO, [left, right]) => {
-                let (left, right) = (self.typed(left, &Type::Int, scope)?, self.typed(right, &Type::Int, scope)?);
-                Ok(Checked { ty: Type::Int, cost: left.cost + right.cost + 1 })
+                let (left, right) = (
+                    self.check_expression_has_type(left, &Type::Int, scope)?,
+                    self.check_expression_has_type(right, &Type::Int, scope)?,
+                );
+                Ok(TypeAndCost { ty: Type::Int, cost: left.cost + right.cost + 1 })
             }
             (operators::NEGATE, [operand]) => {
-                let number = self.number(operand, scope)?;
-                Ok(Checked { cost: number.cost + 1, ..number })
+                let number = self.check_numeric_expression(operand, scope)?;
+                Ok(TypeAndCost { cost: number.cost + 1, ..number })
             }
-            (operators::INDEX, [list, index]) => self.index(list, index, scope),
-            (name, arguments) => self.function(node, name, arguments, scope),
+            (operators::INDEX, [list, index]) => self.check_list_index(list, index, scope),
+            (name, arguments) => self.check_function_call(node, name, arguments, scope),
         }
     }
 
-    fn logical(
+    fn check_logical_operator(
         &mut self,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
         is_and: bool,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let left = self.typed(left_node, &Type::Bool, scope)?;
-        let right = self.typed(right_node, &Type::Bool, &narrowed(scope, left_node, is_and))?;
-        Ok(Checked { ty: Type::Bool, cost: left.cost.saturating_add(right.cost) + 1 })
+    ) -> Result<TypeAndCost, CheckError> {
+        let left = self.check_expression_has_type(left_node, &Type::Bool, scope)?;
+        let right = self.check_expression_has_type(
+            right_node,
+            &Type::Bool,
+            &extend_scope_with_non_null_paths(scope, left_node, is_and),
+        )?;
+        Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost) + 1 })
     }
 
-    fn conditional(&mut self, node: &IdedExpr, operands: &Conditional, scope: &Scope) -> Result<Checked, CheckError> {
+    fn check_conditional(
+        &mut self,
+        node: &IdedExpr,
+        operands: &Conditional,
+        scope: &Scope,
+    ) -> Result<TypeAndCost, CheckError> {
         let Conditional { condition, then, otherwise } = operands;
-        let test = self.typed(condition, &Type::Bool, scope)?;
-        let if_true = self.expression(then, &narrowed(scope, condition, true))?;
-        let if_false = self.expression(otherwise, &narrowed(scope, condition, false))?;
+        let test = self.check_expression_has_type(condition, &Type::Bool, scope)?;
+        let if_true = self.check_expression(then, &extend_scope_with_non_null_paths(scope, condition, true))?;
+        let if_false = self.check_expression(otherwise, &extend_scope_with_non_null_paths(scope, condition, false))?;
         let cost = test.cost.saturating_add(if_true.cost.max(if_false.cost)) + 1;
         let found = format!("{} and {}", if_true.ty, if_false.ty);
-        match if_true.ty.join(if_false.ty) {
-            Some(ty) => Ok(Checked { ty, cost }),
-            None => refuse(node.id, format!("both branches have the same type, found {found}")),
+        match if_true.ty.find_common_type(if_false.ty) {
+            Some(ty) => Ok(TypeAndCost { ty, cost }),
+            None => fail_with_type_error(node.id, format!("both branches have the same type, found {found}")),
         }
     }
 
-    fn equality(
+    fn check_equality(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let (left, right) = (self.expression(left_node, scope)?, self.expression(right_node, scope)?);
+    ) -> Result<TypeAndCost, CheckError> {
+        let (left, right) = (self.check_expression(left_node, scope)?, self.check_expression(right_node, scope)?);
         let is_object = |ty: &Type| matches!(ty, Type::Object(_));
         if is_object(&left.ty) || is_object(&right.ty) {
-            return refuse(node.id, "an object is always there and never equals another; compare its fields");
+            return fail_with_type_error(
+                node.id,
+                "an object is always there and never equals another; compare its fields",
+            );
         }
-        if !left.ty.is_comparable(&right.ty) {
-            return refuse(node.id, format!("{} never equals {}", left.ty, right.ty));
+        if !left.ty.can_ever_equal(&right.ty) {
+            return fail_with_type_error(node.id, format!("{} never equals {}", left.ty, right.ty));
         }
-        self.is_one_of(left_node, right_node, scope)?;
-        self.is_one_of(right_node, left_node, scope)?;
-        let weight = left.ty.weight().min(right.ty.weight());
-        Ok(Checked { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
+        self.check_literal_is_allowed_for_field(left_node, right_node, scope)?;
+        self.check_literal_is_allowed_for_field(right_node, left_node, scope)?;
+        let weight = left.ty.copy_or_compare_cost().min(right.ty.copy_or_compare_cost());
+        Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
     }
 
     /// Rejects the comparison of an enum-like field with a string literal that is not among the field's allowed values.
-    fn is_one_of(&mut self, field: &IdedExpr, literal: &IdedExpr, scope: &Scope) -> Result<(), CheckError> {
-        let (Expr::Select(select), Some(value)) = (&field.expr, text(literal)) else { return Ok(()) };
+    fn check_literal_is_allowed_for_field(
+        &mut self,
+        field: &IdedExpr,
+        literal: &IdedExpr,
+        scope: &Scope,
+    ) -> Result<(), CheckError> {
+        let (Expr::Select(select), Some(value)) = (&field.expr, as_string_literal(literal)) else { return Ok(()) };
         if select.test {
             return Ok(());
         }
-        let Type::Object(fields) = self.expression(&select.operand, scope)?.ty else { return Ok(()) };
+        let Type::Object(fields) = self.check_expression(&select.operand, scope)?.ty else { return Ok(()) };
         let allowed =
-            fields.iter().find(|field| field.name == select.field).map_or(&[] as &[&str], |field| field.words);
+            fields.iter().find(|field| field.name == select.field).map_or(&[] as &[&str], |field| field.allowed_values);
         if allowed.is_empty() || allowed.contains(&value) {
             return Ok(());
         }
-        refuse(
+        fail_with_type_error(
             literal.id,
             format!("`{}` is never '{value}'{}", select.field, (self.language.schema.hint)(value, allowed)),
         )
     }
 
-    fn order(
+    fn check_ordering_comparison(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let (left, right) = (self.known(left_node, scope)?, self.known(right_node, scope)?);
+    ) -> Result<TypeAndCost, CheckError> {
+        let (left, right) =
+            (self.check_non_null_expression(left_node, scope)?, self.check_non_null_expression(right_node, scope)?);
         let texts = matches!((&left.ty, &right.ty), (Type::Text(_), Type::Text(_)));
         let numbers = left.ty.is_number() && right.ty.is_number();
         if !texts && !numbers {
             let found = format!("{} and {}", left.ty, right.ty);
-            let amount = self.amount(left_node).or_else(|| self.amount(right_node));
+            let amount = self.as_quantity_literal(left_node).or_else(|| self.as_quantity_literal(right_node));
             let amount = amount.map_or(String::new(), |text| format!("; write quantity('{text}')"));
-            return refuse(node.id, format!("two numbers or two strings have an order, found {found}{amount}"));
+            return fail_with_type_error(
+                node.id,
+                format!("two numbers or two strings have an order, found {found}{amount}"),
+            );
         }
-        let weight = left.ty.weight().min(right.ty.weight());
-        Ok(Checked { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
+        let weight = left.ty.copy_or_compare_cost().min(right.ty.copy_or_compare_cost());
+        Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
     }
 
-    fn contained(
+    fn check_in_operator(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
         list: &IdedExpr,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let (left, right) = (self.expression(left_node, scope)?, self.known(list, scope)?);
+    ) -> Result<TypeAndCost, CheckError> {
+        let (left, right) = (self.check_expression(left_node, scope)?, self.check_non_null_expression(list, scope)?);
         let Type::List(element, max_length) = right.ty else {
-            return refuse(list.id, format!("`in` takes a list, found {}", right.ty));
+            return fail_with_type_error(list.id, format!("`in` takes a list, found {}", right.ty));
         };
-        if !left.ty.is_comparable(&element) {
-            return refuse(node.id, format!("{} is never in a list of {element}", left.ty));
+        if !left.ty.can_ever_equal(&element) {
+            return fail_with_type_error(node.id, format!("{} is never in a list of {element}", left.ty));
         }
         if let Expr::List(list) = &list.expr {
-            list.elements.iter().try_for_each(|literal| self.is_one_of(left_node, literal, scope))?;
+            list.elements
+                .iter()
+                .try_for_each(|literal| self.check_literal_is_allowed_for_field(left_node, literal, scope))?;
         }
-        let search_cost = max_length.saturating_mul(left.ty.weight().min(element.weight()));
-        Ok(Checked { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(search_cost) })
+        let search_cost = max_length.saturating_mul(left.ty.copy_or_compare_cost().min(element.copy_or_compare_cost()));
+        Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(search_cost) })
     }
 
-    fn addition(
+    fn check_addition(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let (left, right) = (self.known(left_node, scope)?, self.known(right_node, scope)?);
+    ) -> Result<TypeAndCost, CheckError> {
+        let (left, right) =
+            (self.check_non_null_expression(left_node, scope)?, self.check_non_null_expression(right_node, scope)?);
         // The `map` and `filter` macros append to their accumulator in place, so only the right operand is copied.
-        let appends = matches!(&left_node.expr, Expr::Ident(name) if name == RESULT);
-        let copied = if appends { right.ty.weight() } else { left.ty.weight().saturating_add(right.ty.weight()) };
+        let appends = matches!(&left_node.expr, Expr::Ident(name) if name == ACCUMULATOR_VARIABLE);
+        let copied = if appends {
+            right.ty.copy_or_compare_cost()
+        } else {
+            left.ty.copy_or_compare_cost().saturating_add(right.ty.copy_or_compare_cost())
+        };
         let cost = left.cost.saturating_add(right.cost).saturating_add(copied);
         let found = format!("{} and {}", left.ty, right.ty);
         let ty = match (left.ty, right.ty) {
             (Type::Text(left), Type::Text(right)) => Some(Type::Text(left.saturating_add(right))),
-            (Type::List(left, left_length), Type::List(right, right_length)) => {
-                left.join(*right).map(|element| Type::List(Box::new(element), left_length.saturating_add(right_length)))
-            }
+            (Type::List(left, left_length), Type::List(right, right_length)) => left
+                .find_common_type(*right)
+                .map(|element| Type::List(Box::new(element), left_length.saturating_add(right_length))),
             (left, right) if left.is_number() && left == right => Some(left),
             _ => None,
         };
         match ty {
-            Some(ty) => Ok(Checked { ty, cost }),
-            None => refuse(node.id, format!("two of the same kind can be added, found {found}")),
+            Some(ty) => Ok(TypeAndCost { ty, cost }),
+            None => fail_with_type_error(node.id, format!("two of the same kind can be added, found {found}")),
         }
     }
 
-    fn arithmetic(
+    fn check_arithmetic(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let (left, right) = (self.number(left_node, scope)?, self.number(right_node, scope)?);
+    ) -> Result<TypeAndCost, CheckError> {
+        let (left, right) =
+            (self.check_numeric_expression(left_node, scope)?, self.check_numeric_expression(right_node, scope)?);
         if left.ty != right.ty {
             let message = format!("arithmetic needs two numbers of one type, found {} and {}", left.ty, right.ty);
-            return refuse(node.id, format!("{message}; write double(…) or int(…)"));
+            return fail_with_type_error(node.id, format!("{message}; write double(…) or int(…)"));
         }
-        Ok(Checked { ty: left.ty, cost: left.cost.saturating_add(right.cost) + 1 })
+        Ok(TypeAndCost { ty: left.ty, cost: left.cost.saturating_add(right.cost) + 1 })
     }
 
-    fn number(&mut self, node: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
-        let checked = self.known(node, scope)?;
+    fn check_numeric_expression(&mut self, node: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
+        let checked = self.check_non_null_expression(node, scope)?;
         if checked.ty.is_number() {
             Ok(checked)
         } else {
-            refuse(node.id, format!("this takes a number, found {}", checked.ty))
+            fail_with_type_error(node.id, format!("this takes a number, found {}", checked.ty))
         }
     }
 
-    fn index(&mut self, list: &IdedExpr, index: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
-        let checked = self.known(list, scope)?;
+    fn check_list_index(
+        &mut self,
+        list: &IdedExpr,
+        index: &IdedExpr,
+        scope: &Scope,
+    ) -> Result<TypeAndCost, CheckError> {
+        let checked = self.check_non_null_expression(list, scope)?;
         if matches!(checked.ty, Type::Map(_)) {
-            return refuse(index.id, "the key of a map is written out, as in ['team']");
+            return fail_with_type_error(index.id, "the key of a map is written out, as in ['team']");
         }
         let Type::List(element, _) = checked.ty else {
-            return refuse(list.id, format!("only a list has entries by number, found {}; write .field", checked.ty));
+            return fail_with_type_error(
+                list.id,
+                format!("only a list has entries by number, found {}; write .field", checked.ty),
+            );
         };
-        let number = self.typed(index, &Type::Int, scope)?;
-        Ok(Checked { cost: checked.cost.saturating_add(number.cost).saturating_add(element.weight()), ty: *element })
+        let number = self.check_expression_has_type(index, &Type::Int, scope)?;
+        Ok(TypeAndCost {
+            cost: checked.cost.saturating_add(number.cost).saturating_add(element.copy_or_compare_cost()),
+            ty: *element,
+        })
     }
 
-    fn member(&mut self, node: &IdedExpr, call: &CallExpr, scope: &Scope) -> Result<Checked, CheckError> {
-        let Some(target) = call.target.as_deref() else { return refuse(node.id, "this is not a call") };
+    fn check_method_call(
+        &mut self,
+        node: &IdedExpr,
+        call: &CallExpr,
+        scope: &Scope,
+    ) -> Result<TypeAndCost, CheckError> {
+        let Some(target) = call.target.as_deref() else { return fail_with_type_error(node.id, "this is not a call") };
         let text = Type::Text(0);
         match (call.func_name.as_str(), call.args.as_slice()) {
-            ("size", []) => self.size(target, scope),
+            ("size", []) => self.check_size_call(target, scope),
             ("startsWith" | "endsWith" | "contains", [part]) => {
-                let (whole, part) = (self.typed(target, &text, scope)?, self.typed(part, &text, scope)?);
-                let search_cost = whole.ty.weight().saturating_add(part.ty.weight());
-                Ok(Checked { ty: Type::Bool, cost: whole.cost.saturating_add(part.cost).saturating_add(search_cost) })
+                let (whole, part) = (
+                    self.check_expression_has_type(target, &text, scope)?,
+                    self.check_expression_has_type(part, &text, scope)?,
+                );
+                let search_cost = whole.ty.copy_or_compare_cost().saturating_add(part.ty.copy_or_compare_cost());
+                Ok(TypeAndCost {
+                    ty: Type::Bool,
+                    cost: whole.cost.saturating_add(part.cost).saturating_add(search_cost),
+                })
             }
-            (name, arguments) => refuse(node.id, self.wrong_call(name, arguments.len(), true)),
+            (name, arguments) => {
+                fail_with_type_error(node.id, self.format_invalid_call_message(name, arguments.len(), true))
+            }
         }
     }
 
-    fn size(&mut self, operand: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
-        let checked = self.known(operand, scope)?;
+    fn check_size_call(&mut self, operand: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
+        let checked = self.check_non_null_expression(operand, scope)?;
         match checked.ty {
-            Type::List(_, _) => Ok(Checked { ty: Type::Int, cost: checked.cost + 1 }),
-            Type::Text(_) => Ok(Checked { ty: Type::Int, cost: checked.cost.saturating_add(checked.ty.weight()) }),
-            ty => refuse(operand.id, format!("a list or a string has a size, found {ty}")),
+            Type::List(_, _) => Ok(TypeAndCost { ty: Type::Int, cost: checked.cost + 1 }),
+            Type::Text(_) => {
+                Ok(TypeAndCost { ty: Type::Int, cost: checked.cost.saturating_add(checked.ty.copy_or_compare_cost()) })
+            }
+            ty => fail_with_type_error(operand.id, format!("a list or a string has a size, found {ty}")),
         }
     }
 
-    fn function(
+    fn check_function_call(
         &mut self,
         node: &IdedExpr,
         name: &str,
         arguments: &[IdedExpr],
         scope: &Scope,
-    ) -> Result<Checked, CheckError> {
-        let [argument] = arguments else { return refuse(node.id, self.wrong_call(name, arguments.len(), false)) };
+    ) -> Result<TypeAndCost, CheckError> {
+        let [argument] = arguments else {
+            return fail_with_type_error(node.id, self.format_invalid_call_message(name, arguments.len(), false));
+        };
         if name == "size" {
-            return self.size(argument, scope);
+            return self.check_size_call(argument, scope);
         }
         if ![QUANTITY, FORMAT_QUANTITY, "int", "double", "string"].contains(&name) {
-            return refuse(node.id, self.wrong_call(name, 1, false));
+            return fail_with_type_error(node.id, self.format_invalid_call_message(name, 1, false));
         }
-        let checked = self.known(argument, scope)?;
-        let cost = checked.cost.saturating_add(checked.ty.weight());
+        let checked = self.check_non_null_expression(argument, scope)?;
+        let cost = checked.cost.saturating_add(checked.ty.copy_or_compare_cost());
         let ty = match (name, &checked.ty) {
             (QUANTITY, Type::Text(_)) => {
-                self.check_amount(argument)?;
+                self.reject_invalid_quantity_literal(argument)?;
                 Type::Int
             }
             ("int", Type::Int | Type::Double | Type::Text(_)) => Type::Int,
             ("double", Type::Int | Type::Double | Type::Text(_)) => Type::Double,
-            (FORMAT_QUANTITY, Type::Int) | ("string", Type::Bool | Type::Int) => Type::Text(DIGITS),
+            (FORMAT_QUANTITY, Type::Int) | ("string", Type::Bool | Type::Int) => Type::Text(MAX_NUMBER_LENGTH),
             // The largest double has 309 digits before its decimal point.
-            ("string", Type::Double) => Type::Text(10 * DIGITS + 80),
+            ("string", Type::Double) => Type::Text(10 * MAX_NUMBER_LENGTH + 80),
             ("string", Type::Text(max_bytes)) => Type::Text(*max_bytes),
-            (QUANTITY, ty) => return refuse(argument.id, format!("`{name}` takes a text such as '8Gi', found {ty}")),
-            (_, ty) => return refuse(argument.id, format!("`{name}` takes no {ty}")),
+            (QUANTITY, ty) => {
+                return fail_with_type_error(argument.id, format!("`{name}` takes a text such as '8Gi', found {ty}"));
+            }
+            (_, ty) => return fail_with_type_error(argument.id, format!("`{name}` takes no {ty}")),
         };
-        Ok(Checked { ty, cost })
+        Ok(TypeAndCost { ty, cost })
     }
 
     /// Returns the text of a string literal if it is a valid quantity, such as `512Mi`.
-    fn amount<'n>(&self, node: &'n IdedExpr) -> Option<&'n str> {
-        text(node).filter(|text| (self.language.parse_amount)(text).is_some())
+    fn as_quantity_literal<'n>(&self, node: &'n IdedExpr) -> Option<&'n str> {
+        as_string_literal(node).filter(|text| (self.language.parse_quantity)(text).is_some())
     }
 
     /// Rejects a string literal that is not a valid quantity. Any other expression passes.
-    fn check_amount(&self, node: &IdedExpr) -> Result<(), CheckError> {
-        match text(node).filter(|text| (self.language.parse_amount)(text).is_none()) {
-            Some(text) => refuse(node.id, format!("`{text}` is not a quantity; write it as '512Mi' or '2Gi'")),
+    fn reject_invalid_quantity_literal(&self, node: &IdedExpr) -> Result<(), CheckError> {
+        match as_string_literal(node).filter(|text| (self.language.parse_quantity)(text).is_none()) {
+            Some(text) => {
+                fail_with_type_error(node.id, format!("`{text}` is not a quantity; write it as '512Mi' or '2Gi'"))
+            }
             None => Ok(()),
         }
     }
 
     /// Returns the error message for a call of an unknown function, or of a known function with the wrong arguments.
-    fn wrong_call(&self, name: &str, argument_count: usize, is_method_call: bool) -> String {
+    fn format_invalid_call_message(&self, name: &str, argument_count: usize, is_method_call: bool) -> String {
         const OF_VALUE: [&str; 6] = [QUANTITY, FORMAT_QUANTITY, "int", "double", "string", "size"];
         const OF_TEXT: [&str; 3] = ["startsWith", "endsWith", "contains"];
         const LOOPS: [&str; 5] = ["all", "exists", "exists_one", "filter", "map"];
@@ -324,15 +393,15 @@ impl Checker<'_> {
     }
 }
 
-fn text(node: &IdedExpr) -> Option<&str> {
+fn as_string_literal(node: &IdedExpr) -> Option<&str> {
     match &node.expr {
         Expr::Literal(LiteralValue::String(text)) => Some(text.inner()),
         _ => None,
     }
 }
 
-fn narrowed(scope: &Scope, condition: &IdedExpr, condition_result: bool) -> Scope {
+fn extend_scope_with_non_null_paths(scope: &Scope, condition: &IdedExpr, condition_result: bool) -> Scope {
     let mut scope = scope.clone();
-    scope.set.extend(set_where(condition, condition_result));
+    scope.non_null_paths.extend(infer_non_null_paths(condition, condition_result));
     scope
 }

@@ -7,57 +7,61 @@ use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
 
 /// Returns the dotted path that a node selects, such as `workload.memory.limit_bytes`; `None` for any other expression.
-pub(crate) fn path(node: &IdedExpr) -> Option<String> {
+pub(crate) fn to_dotted_path(node: &IdedExpr) -> Option<String> {
     match &node.expr {
         Expr::Ident(name) => Some(name.clone()),
-        Expr::Select(select) if !select.test => Some(format!("{}.{}", path(&select.operand)?, select.field)),
+        Expr::Select(select) if !select.test => Some(format!("{}.{}", to_dotted_path(&select.operand)?, select.field)),
         _ => None,
     }
 }
 
 /// Returns the field paths that are certainly non-null if `condition` evaluates to `condition_result`.
-pub(crate) fn set_where(condition: &IdedExpr, condition_result: bool) -> BTreeSet<String> {
+pub(crate) fn infer_non_null_paths(condition: &IdedExpr, condition_result: bool) -> BTreeSet<String> {
     match &condition.expr {
         Expr::Select(select) if select.test && condition_result => {
-            let last = path(&select.operand).map(|path| format!("{path}.{}", select.field));
-            last.map(|last| prefixes(&last)).unwrap_or_default()
+            let last = to_dotted_path(&select.operand).map(|path| format!("{path}.{}", select.field));
+            last.map(|last| list_path_prefixes(&last)).unwrap_or_default()
         }
-        Expr::Call(call) => of_call(call, condition_result),
+        Expr::Call(call) => infer_non_null_paths_from_call(call, condition_result),
         _ => BTreeSet::new(),
     }
 }
 
 /// Lists the prefixes of a field path, except the bare variable. For `a.b.c`, these are `a.b` and `a.b.c`.
-fn prefixes(path: &str) -> BTreeSet<String> {
+fn list_path_prefixes(path: &str) -> BTreeSet<String> {
     let ends = path.match_indices('.').map(|(end, _)| end).skip(1).chain([path.len()]);
     ends.filter_map(|end| path.get(..end)).map(str::to_owned).collect()
 }
 
-fn of_call(call: &CallExpr, condition_result: bool) -> BTreeSet<String> {
+fn infer_non_null_paths_from_call(call: &CallExpr, condition_result: bool) -> BTreeSet<String> {
     match (call.func_name.as_str(), call.args.as_slice()) {
-        (operators::LOGICAL_NOT, [operand]) => set_where(operand, !condition_result),
-        (operators::LOGICAL_AND, [left, right]) => both(left, right, condition_result, condition_result),
-        (operators::LOGICAL_OR, [left, right]) => both(left, right, condition_result, !condition_result),
-        (operators::NOT_EQUALS, [left, right]) if is_null(left) || is_null(right) => {
-            if condition_result {
-                compared(left, right)
-            } else {
-                BTreeSet::new()
-            }
+        (operators::LOGICAL_NOT, [operand]) => infer_non_null_paths(operand, !condition_result),
+        (operators::LOGICAL_AND, [left, right]) => {
+            combine_non_null_paths(left, right, condition_result, condition_result)
         }
-        (operators::EQUALS, [left, right]) if is_null(left) || is_null(right) => {
+        (operators::LOGICAL_OR, [left, right]) => {
+            combine_non_null_paths(left, right, condition_result, !condition_result)
+        }
+        (operators::NOT_EQUALS, [left, right]) if is_null_literal(left) || is_null_literal(right) => {
+            if condition_result { list_operand_paths(left, right) } else { BTreeSet::new() }
+        }
+        (operators::EQUALS, [left, right]) if is_null_literal(left) || is_null_literal(right) => {
             if condition_result {
                 BTreeSet::new()
             } else {
-                compared(left, right)
+                list_operand_paths(left, right)
             }
         }
         // A value that equals a non-null literal is not null.
-        (operators::EQUALS, [left, right]) if condition_result && (is_set_literal(left) || is_set_literal(right)) => {
-            compared(left, right)
+        (operators::EQUALS, [left, right])
+            if condition_result && (is_non_null_literal(left) || is_non_null_literal(right)) =>
+        {
+            list_operand_paths(left, right)
         }
         (operators::IN, [left, list]) if condition_result => match &list.expr {
-            Expr::List(list) if list.elements.iter().all(is_set_literal) => path(left).into_iter().collect(),
+            Expr::List(list) if list.elements.iter().all(is_non_null_literal) => {
+                to_dotted_path(left).into_iter().collect()
+            }
             _ => BTreeSet::new(),
         },
         _ => BTreeSet::new(),
@@ -66,19 +70,24 @@ fn of_call(call: &CallExpr, condition_result: bool) -> BTreeSet<String> {
 
 /// Combines the non-null paths of two conditions. The result is their union if both conditions are known to have
 /// `condition_result`, and their intersection if only one of them is.
-fn both(left: &IdedExpr, right: &IdedExpr, condition_result: bool, applies_to_both: bool) -> BTreeSet<String> {
-    let (left, right) = (set_where(left, condition_result), set_where(right, condition_result));
+fn combine_non_null_paths(
+    left: &IdedExpr,
+    right: &IdedExpr,
+    condition_result: bool,
+    applies_to_both: bool,
+) -> BTreeSet<String> {
+    let (left, right) = (infer_non_null_paths(left, condition_result), infer_non_null_paths(right, condition_result));
     if applies_to_both { left.union(&right).cloned().collect() } else { left.intersection(&right).cloned().collect() }
 }
 
-fn compared(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
-    [left, right].into_iter().filter_map(path).collect()
+fn list_operand_paths(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
+    [left, right].into_iter().filter_map(to_dotted_path).collect()
 }
 
-fn is_null(node: &IdedExpr) -> bool {
+fn is_null_literal(node: &IdedExpr) -> bool {
     matches!(node.expr, Expr::Literal(LiteralValue::Null))
 }
 
-fn is_set_literal(node: &IdedExpr) -> bool {
+fn is_non_null_literal(node: &IdedExpr) -> bool {
     matches!(&node.expr, Expr::Literal(literal) if *literal != LiteralValue::Null)
 }

@@ -132,6 +132,6 @@ impl LocalPolicies {
         let mut used = RunSettings::new(&policies);
         used.profile_from = local.profile_from.or(inherits_from_webhook.then(|| WEBHOOK_SOURCE_NAME.to_owned()));
         used.ruleset_from = local.ruleset_from.or(inherits_from_webhook.then(|| WEBHOOK_SOURCE_NAME.to_owned()));
-        (policies.with_namespaces(set.namespaces()), used)
+        (policies.with_namespaces(set.labels_by_namespace()), used)
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use crate::manifests::find_repository;
+use crate::manifests::find_repository_root;
 use crate::report::{FormatOptions, RepositoryCheckout};
 
 /// The arguments.
@@ -35,6 +35,6 @@ impl FormatArgs {
 fn find_current_repository_checkout() -> RepositoryCheckout {
     let current = env::current_dir().unwrap_or_default();
     let project = env::var_os("CI_PROJECT_DIR").map(PathBuf::from).filter(|root| current.starts_with(root));
-    let git = || find_repository(&current).map(Path::to_path_buf);
+    let git = || find_repository_root(&current).map(Path::to_path_buf);
     RepositoryCheckout { root: project.or_else(git).unwrap_or_else(|| current.clone()), working_directory: current }
 }

@@ -4,13 +4,13 @@
 use std::path::{Path, PathBuf};
 
 use crate::cli::failure::CliError;
-use crate::manifests::find_link_out;
+use crate::manifests::find_symlink_leaving_repository;
 
 /// Fails if any path passes through a symbolic link that leads out of its git repository.
 pub(crate) fn reject_symlinks_leaving_repository<'a>(
     paths: impl IntoIterator<Item = &'a PathBuf>,
 ) -> Result<(), CliError> {
-    match paths.into_iter().find_map(|path| find_link_out(path)) {
+    match paths.into_iter().find_map(|path| find_symlink_leaving_repository(path)) {
         Some(link) => Err(to_symlink_failure(&link, "this link leads out of the repository")),
         None => Ok(()),
     }

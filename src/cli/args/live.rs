@@ -65,7 +65,7 @@ impl ClusterObjectsRead {
             diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
         }
         print_diagnostics(&diagnostics);
-        let namespaces = scanned.objects.namespaces();
+        let namespaces = scanned.objects.labels_by_namespace();
         if let Some(name) = scope.namespaces.iter().find(|name| !namespaces.contains_key(*name))
             && !namespaces.is_empty()
         {
@@ -102,13 +102,13 @@ pub(crate) fn add_cluster_policies(set: &ManifestSet, policies: &Policies) -> Po
 
 /// Lists the cluster's policies and exceptions.
 pub(crate) fn list_policy_and_exception_objects(set: &ManifestSet) -> impl Iterator<Item = &Value> {
-    set.of_kind("RedisPolicy").chain(set.of_kind("RedisPolicyException"))
+    set.objects_of_kind("RedisPolicy").chain(set.objects_of_kind("RedisPolicyException"))
 }
 
 /// Prints a warning for each setting in `defaults` that a RedisPolicy of the cluster weakens.
 pub(crate) fn warn_if_policies_weaken_defaults(set: &ManifestSet, defaults: &InstallationDefaults) {
     let mut notes = Vec::new();
-    for policy in set.of_kind("RedisPolicy") {
+    for policy in set.objects_of_kind("RedisPolicy") {
         for warning in defaults.warn_if_policy_is_less_strict(policy) {
             let message = format!("RedisPolicy {}: {warning}", text_at(policy, "/metadata/name"));
             notes.push(Diagnostic { message, ..Diagnostic::default() });

@@ -8,7 +8,7 @@ use clap::Args;
 use super::diagnostics::print_diagnostics;
 use super::merged_notes::merge_duplicate_notes;
 use crate::cli::failure::CliError;
-use crate::manifests::{ManifestSet, name_unjudged};
+use crate::manifests::{ManifestSet, describe_unjudged_objects};
 
 /// Which manifests are read.
 #[derive(Debug, Default, Args)]
@@ -54,9 +54,9 @@ impl ManifestArgs {
 
     /// Reads all manifests, and prints to standard error which could not be read.
     pub(crate) fn read_manifests(&self) -> Result<ManifestSet, CliError> {
-        let manifests = ManifestSet::read(&self.paths_or_stdin()?, self.namespace.as_deref());
+        let manifests = ManifestSet::read_paths(&self.paths_or_stdin()?, self.namespace.as_deref());
         print_manifest_diagnostics(&manifests);
-        if manifests.objects == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
+        if manifests.object_count == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
         Ok(manifests)
@@ -65,9 +65,9 @@ impl ManifestArgs {
 
 /// Prints to standard error the notes and errors about manifests that could not be read or are not judged.
 pub(crate) fn print_manifest_diagnostics(manifests: &ManifestSet) {
-    print_diagnostics(&manifests.find_own_objects());
-    print_diagnostics(&name_unjudged(&manifests.unjudged));
-    print_diagnostics(&manifests.repeats);
+    print_diagnostics(&manifests.warn_about_plimsoll_objects());
+    print_diagnostics(&describe_unjudged_objects(&manifests.unjudged));
+    print_diagnostics(&manifests.duplicate_warnings);
     print_diagnostics(&merge_duplicate_notes(&manifests.list_notes()));
     print_diagnostics(&manifests.diagnostics);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::manifests::{ManifestSet, name_unjudged};
+use crate::manifests::{ManifestSet, describe_unjudged_objects};
 use crate::yaml::Diagnostic;
 
 /// The maximum number of other files that a merged note lists by name.
@@ -20,7 +20,12 @@ pub(super) fn merge_duplicate_notes_of_renderings(renderings: &[ManifestSet]) ->
     let mut groups = DuplicateNoteGroups::default();
     for set in renderings {
         let namespaces = set.list_used_namespaces();
-        let lists = [&set.find_own_objects(), &name_unjudged(&set.unjudged), &set.repeats, &set.notes];
+        let lists = [
+            &set.warn_about_plimsoll_objects(),
+            &describe_unjudged_objects(&set.unjudged),
+            &set.duplicate_warnings,
+            &set.notes,
+        ];
         for note in lists.into_iter().flatten() {
             groups.add_note(&strip_namespaces_from_text(&note.message, &namespaces), note);
         }

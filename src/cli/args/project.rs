@@ -19,9 +19,10 @@ use super::text_file;
 use crate::cli::failure::CliError;
 use crate::cli::progress;
 use crate::manifests::{
-    BaseCheckout, Boundary, Capabilities, ChangedFiles, ChartStore, ChartValues, DeployedIgnores, Downloads, Excludes,
-    Manifests, MessageLevel, Project, RenderOptions, Sources, complete_policies, find_deployed,
-    find_manifests_overlays_and_charts, folder_of, is_in_kustomization, list_sources, name_undeployed, read_both,
+    BaseCheckout, Capabilities, ChangedFiles, ChartStore, DeployedIgnores, DownloadSettings, Excludes, Manifests,
+    MessageLevel, PathBoundary, Project, ProjectSources, RenderOptions, UserChartValues,
+    add_repository_facts_to_policies, describe_skipped_folders, find_all_as_plain_files, find_deployed_sources,
+    find_manifests_overlays_and_charts, is_listed_by_nearby_kustomization, parent_folder, read_new_and_old_project,
     read_project,
 };
 use crate::policy::Policies;
@@ -48,7 +49,7 @@ pub(crate) struct ProjectArgs {
     #[arg(long, value_name = "DIR")]
     charts: Vec<PathBuf>,
     /// The version of Kubernetes that charts are rendered for; by default, Helm's own.
-    #[arg(long, value_name = "VERSION", value_parser = Capabilities::check_kube_version)]
+    #[arg(long, value_name = "VERSION", value_parser = Capabilities::validate_kube_version)]
     kube_version: Option<String>,
     /// An API that charts find in the cluster, such as monitoring.coreos.com/v1; may be repeated.
     #[arg(long, value_name = "API", value_delimiter = ',')]
@@ -59,7 +60,7 @@ pub(crate) struct ProjectArgs {
     #[arg(long)]
     allow_download: bool,
     /// The time after which the download of a chart is given up.
-    #[arg(long, value_name = "SECONDS", default_value_t = Downloads::DEFAULT_SECONDS)]
+    #[arg(long, value_name = "SECONDS", default_value_t = DownloadSettings::DEFAULT_SECONDS)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     download_timeout: u64,
     /// Run neither Kustomize nor Helm: read every file as it is.
@@ -100,7 +101,7 @@ impl ProjectArgs {
             manifests,
             charts: chart_folders,
             allow_download,
-            download_timeout: Downloads::DEFAULT_SECONDS,
+            download_timeout: DownloadSettings::DEFAULT_SECONDS,
             ..Self::default()
         }
     }
@@ -143,20 +144,20 @@ impl ProjectArgs {
     ) -> Result<ProjectInput, CliError> {
         let mut paths = settings.file.paths.clone();
         if paths.is_empty() {
-            paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), folder_of));
+            paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), parent_folder));
         }
         let mut input = self.build_input_for_paths(paths, settings)?;
         let mut changed = canonicalize_all(self.manifests.paths());
         // A changed symbolic link counts as a change in its own folder, so that the chart that contains it is checked.
         for link in self.manifests.paths().iter().filter(|path| path.is_symlink()) {
             changed.extend(
-                fs::canonicalize(folder_of(link)).map(|folder| folder.join(link.file_name().unwrap_or_default())),
+                fs::canonicalize(parent_folder(link)).map(|folder| folder.join(link.file_name().unwrap_or_default())),
             );
         }
         // A change to the settings, the policies or a vendored chart may affect any finding.
         let affects_everything = !changed.is_disjoint(&canonicalize_all(policy_files.iter().chain(&settings.path)))
             || changed.iter().any(|file| input.options.vendored.iter().any(|folder| file.starts_with(folder)));
-        input.options.changed = (!affects_everything).then(|| Arc::new(ChangedFiles::named(changed)));
+        input.options.changed = (!affects_everything).then(|| Arc::new(ChangedFiles::from_paths(changed)));
         Ok(input)
     }
 
@@ -194,7 +195,7 @@ impl ProjectArgs {
         let is_off = self.no_render || (settings.file.no_render && !wants_rendering);
         let folders = if self.charts.is_empty() && !is_off { &settings.file.chart_folders } else { &self.charts };
         reject_symlinks_leaving_repository(folders)?;
-        let store = ChartStore::open(folders, find_chart_cache_folder())
+        let store = ChartStore::from_folders(folders, find_chart_cache_folder())
             .map_err(|reason| CliError::Usage(format!("--charts: {reason}")))?;
         // A `--charts` folder counts as vendored unless the user named a path inside it, which must then be judged.
         let (named, mut vendored) = (canonicalize_all(&paths), Vec::from_iter(canonicalize_all(folders)));
@@ -214,20 +215,22 @@ impl ProjectArgs {
             api_versions: [written.api_versions.as_slice(), &self.api_versions].concat(),
         };
         // If the paths come from plimsoll.toml, the folder of that file also belongs to the project.
-        let project = settings.path.as_deref().filter(|_| paths == settings.file.paths).map(folder_of);
+        let project = settings.path.as_deref().filter(|_| paths == settings.file.paths).map(parent_folder);
         let options = RenderOptions {
             namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
-            boundary: Boundary::around(paths.iter().chain(&project)),
+            boundary: PathBoundary::from_enclosing_repositories(paths.iter().chain(&project)),
             allows_download: self.allow_download,
-            downloads: Downloads {
+            downloads: DownloadSettings {
                 timeout: Duration::from_secs(self.download_timeout),
-                report: |line| print_diagnostics(&[Diagnostic { message: line.to_owned(), ..Diagnostic::default() }]),
+                report_progress: |line| {
+                    print_diagnostics(&[Diagnostic { message: line.to_owned(), ..Diagnostic::default() }])
+                },
             },
             store,
             vendored,
-            is_off,
+            is_rendering_disabled: is_off,
             ruleset: None,
-            typed: ChartValues {
+            command_line_values: UserChartValues {
                 files: self.values.clone(),
                 set: self.set.clone(),
                 release: self.release_name.clone(),
@@ -245,10 +248,10 @@ impl ProjectArgs {
 
 /// Finds the folder of each `[[chart]]` entry that selects its chart by name. A missing chart only gets a note, so that
 /// a run without `--charts` still judges everything else.
-fn find_folders_of_named_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, ChartValues)> {
+fn find_folders_of_named_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, UserChartValues)> {
     let mut charts = Vec::new();
     for (name, values) in &settings.file.charts_by_name {
-        if let Some(folder) = store.find_folder(name) {
+        if let Some(folder) = store.find_folder_of_newest_chart(name) {
             charts.push((folder, values.clone()));
         } else {
             let message = format!("the [[chart]] entry for {name} is not used");
@@ -283,12 +286,13 @@ impl ProjectInput {
         settings: &Settings,
         policies: Policies,
         earlier: &Self,
-        earlier_sources: Sources,
+        earlier_sources: ProjectSources,
     ) -> Result<(LoadedProject, Project), CliError> {
         let mut sources = self.find_manifests_overlays_and_charts(&settings.excludes);
         self.reject_helm_values_without_chart(&sources)?;
         let undeployed = std::mem::take(&mut sources.undeployed);
-        let [project, old] = read_both([sources, earlier_sources], &self.options, earlier.options.clone());
+        let [project, old] =
+            read_new_and_old_project([sources, earlier_sources], &self.options, earlier.options.clone());
         self.print_skipped_and_unreadable_input(&project, undeployed);
         Ok((self.add_project_settings_to_policies(project, settings, policies), old))
     }
@@ -300,10 +304,15 @@ impl ProjectInput {
         policies: Policies,
     ) -> LoadedProject {
         let boundary = &self.options.boundary;
-        let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), boundary);
+        let DeployedIgnores { ignored, mistakes } =
+            DeployedIgnores::from_manifest_sets(project.manifest_sets(), boundary);
         print_diagnostics(&mistakes);
-        let (policies, mistakes) =
-            complete_policies(policies.with_ignored_rules(&ignored), project.sets(), &settings.file.purposes, boundary);
+        let (policies, mistakes) = add_repository_facts_to_policies(
+            policies.with_ignored_rules(&ignored),
+            project.manifest_sets(),
+            &settings.file.purposes,
+            boundary,
+        );
         print_diagnostics(&mistakes);
         LoadedProject { project, policies, editable: BTreeSet::new() }
     }
@@ -331,15 +340,15 @@ impl ProjectInput {
     /// Patches and templates are never treated as manifests, even if rendering is off.
     fn read_project_and_editable_files(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), CliError> {
         let mut sources =
-            find_deployed(find_manifests_overlays_and_charts, &self.paths, &settings.excludes, &self.options);
-        if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
+            find_deployed_sources(find_manifests_overlays_and_charts, &self.paths, &settings.excludes, &self.options);
+        if self.options.is_rendering_disabled && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
             sources.overlays.clear();
-            sources.inner.clear();
+            sources.included_overlays.clear();
             sources.charts.clear();
         }
-        if !self.options.follows_deployments() {
+        if !self.options.judges_only_deployed_manifests() {
             print_diagnostics(format_skipped_test_data_note(&std::mem::take(&mut sources.undeployed)).as_slice());
         }
         let mut project = self.read_and_render_sources(sources)?;
@@ -350,15 +359,24 @@ impl ProjectInput {
     /// Returns the canonical paths of the files that `fix` may edit. Also records in `project` which overlays outside
     /// this run read those files.
     pub(crate) fn find_editable_files(&self, project: &mut Project, settings: &Settings) -> BTreeSet<PathBuf> {
-        if project.renderings.is_empty() && !self.paths.iter().any(|path| path.is_file() && is_in_kustomization(path)) {
+        if project.renderings.is_empty()
+            && !self.paths.iter().any(|path| path.is_file() && is_listed_by_nearby_kustomization(path))
+        {
             return BTreeSet::new();
         }
-        let mut named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
-        named.extend(project.overlays.list_other_files(&canonicalize_all(&self.paths), &settings.excludes));
-        let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.typed]);
+        let mut named =
+            canonicalize_all(&find_all_as_plain_files(&self.paths, &settings.excludes, &self.options.boundary).files);
+        named
+            .extend(project.overlays.list_non_manifest_input_files(&canonicalize_all(&self.paths), &settings.excludes));
+        let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.command_line_values]);
         named.extend(canonicalize_all(values.flat_map(|values| &values.files)));
         let has_purposes = !settings.file.purposes.is_empty();
-        project.overlays.find_unnamed(&canonicalize_all(&self.paths), &named, &self.options.boundary, has_purposes);
+        project.overlays.load_overlays_outside_given_paths(
+            &canonicalize_all(&self.paths),
+            &named,
+            &self.options.boundary,
+            has_purposes,
+        );
         named
     }
 
@@ -368,11 +386,15 @@ impl ProjectInput {
         &self,
         settings: &Settings,
     ) -> Result<(Project, Manifests), CliError> {
-        let find = if self.options.is_off { list_sources } else { find_manifests_overlays_and_charts };
+        let find = if self.options.is_rendering_disabled {
+            find_all_as_plain_files
+        } else {
+            find_manifests_overlays_and_charts
+        };
         let mut sources = find(&self.paths, &settings.excludes, &self.options.boundary);
         self.reject_helm_values_without_chart(&sources)?;
-        sources.leave_out(&self.config_files);
-        let mut plain = Manifests::read(&sources.files);
+        sources.remove_files(&self.config_files);
+        let mut plain = Manifests::read_keeping_all_objects(&sources.files);
         plain.diagnostics.append(&mut sources.errors);
         // Standard input can be read only once.
         sources.files.retain(|file| file.as_os_str() != "-");
@@ -381,28 +403,38 @@ impl ProjectInput {
 
     /// Returns this input with its paths mapped into `checkout`. Paths that the checkout lacks are dropped.
     pub(crate) fn with_paths_mapped_into_checkout(&self, checkout: &BaseCheckout) -> Self {
-        let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find(path)).collect();
-        let own_files = self.config_files.iter().map(|file| checkout.redirect(file)).collect();
-        Self { options: self.options.in_checkout(checkout, &paths), paths, config_files: own_files, shows_all: false }
+        let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find_existing_base_path(path)).collect();
+        let own_files = self.config_files.iter().map(|file| checkout.to_base_path(file)).collect();
+        Self {
+            options: self.options.with_paths_in_checkout(checkout, &paths),
+            paths,
+            config_files: own_files,
+            shows_all: false,
+        }
     }
 
     /// Returns an input that reads `path` with the same options.
     pub(crate) fn with_other_path(&self, path: &Path) -> Self {
         let paths = vec![path.to_owned()];
-        let options = RenderOptions { boundary: Boundary::around(&paths), ..self.options.clone() };
+        let options =
+            RenderOptions { boundary: PathBoundary::from_enclosing_repositories(&paths), ..self.options.clone() };
         Self { paths, options, config_files: self.config_files.clone(), shows_all: false }
     }
 
-    pub(crate) fn find_manifests_overlays_and_charts(&self, excludes: &Excludes) -> Sources {
-        let find = if self.options.is_off { list_sources } else { find_manifests_overlays_and_charts };
-        let mut sources = find_deployed(find, &self.paths, excludes, &self.options);
-        sources.leave_out(&self.config_files);
+    pub(crate) fn find_manifests_overlays_and_charts(&self, excludes: &Excludes) -> ProjectSources {
+        let find = if self.options.is_rendering_disabled {
+            find_all_as_plain_files
+        } else {
+            find_manifests_overlays_and_charts
+        };
+        let mut sources = find_deployed_sources(find, &self.paths, excludes, &self.options);
+        sources.remove_files(&self.config_files);
         sources
     }
 
-    fn reject_helm_values_without_chart(&self, sources: &Sources) -> Result<(), CliError> {
-        let typed = &self.options.typed;
-        if sources.charts.is_empty() && !sources.absent && !(typed.files.is_empty() && typed.set.is_empty()) {
+    fn reject_helm_values_without_chart(&self, sources: &ProjectSources) -> Result<(), CliError> {
+        let typed = &self.options.command_line_values;
+        if sources.charts.is_empty() && !sources.has_missing_path && !(typed.files.is_empty() && typed.set.is_empty()) {
             return Err(CliError::Usage(
                 "--values and --set are for Helm charts, but no Chart.yaml was found".to_owned(),
             ));
@@ -410,9 +442,9 @@ impl ProjectInput {
         Ok(())
     }
 
-    fn read_and_render_sources(&self, mut sources: Sources) -> Result<Project, CliError> {
+    fn read_and_render_sources(&self, mut sources: ProjectSources) -> Result<Project, CliError> {
         self.reject_helm_values_without_chart(&sources)?;
-        sources.leave_out(&self.config_files);
+        sources.remove_files(&self.config_files);
         let undeployed = std::mem::take(&mut sources.undeployed);
         let project = read_project(sources, &self.options);
         self.print_skipped_and_unreadable_input(&project, undeployed);
@@ -421,8 +453,8 @@ impl ProjectInput {
 
     /// Prints to standard error which input is skipped, and which could not be read or rendered.
     fn print_skipped_and_unreadable_input(&self, project: &Project, mut undeployed: Vec<PathBuf>) {
-        undeployed.retain(|folder| self.options.is_changed(folder));
-        print_diagnostics(name_undeployed(&undeployed, project).as_slice());
+        undeployed.retain(|folder| self.options.counts_as_changed(folder));
+        print_diagnostics(describe_skipped_folders(&undeployed, project).as_slice());
         print_manifest_diagnostics(&project.plain);
         if self.shows_all {
             project.renderings.iter().for_each(print_manifest_diagnostics);
@@ -430,20 +462,20 @@ impl ProjectInput {
             print_all_diagnostics(&merge_duplicate_notes_of_renderings(&project.renderings));
         }
         print_diagnostics(&project.overlays.notes);
-        print_diagnostics(&project.patches.describe(project.sets()));
+        print_diagnostics(&project.patches.list_notes_on_patched_workloads(project.manifest_sets()));
         if self.shows_all {
             print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Skipped, MessageLevel::Note]));
         } else {
-            print_diagnostics(&project.unjudged.fold_skipped());
-            print_diagnostics(&project.unjudged.fold_notes());
+            print_diagnostics(&project.unjudged.summarize_skipped_inputs());
+            print_diagnostics(&project.unjudged.list_notes_with_clients_summarized());
         }
         print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Warning, MessageLevel::Error]));
         let is_explained = project.has_sources
-            || project.unjudged.has_level(MessageLevel::Warning)
+            || project.unjudged.has_message_of_level(MessageLevel::Warning)
             || !undeployed.is_empty()
             || !project.plain.diagnostics.is_empty()
             || !project.plain.notes.is_empty();
-        if project.objects() == 0 && !is_explained && self.options.changed.is_none() {
+        if project.count_objects() == 0 && !is_explained && self.options.changed.is_none() {
             progress::remove_bar();
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }

@@ -11,8 +11,8 @@ use crate::audit::{LiveQueryResults, LiveQuerySettings};
 use crate::cli::failure::CliError;
 use crate::kubernetes::quote_for_shell;
 use crate::live::{
-    Access, Asker, Credentials, Login, Password, Refusal, Route, ServerAddress, ServerToAsk, Survey, Surveyed,
-    TlsAccess, WorkloadQuery, is_host_and_port,
+    ConnectionSettings, QueryError, RedisLogin, RedisPassword, ServerAddress, ServerCredentials, ServerQuerier,
+    ServerQuery, ServerRoute, ServerSurvey, SurveyResult, TlsClientConfigs, WorkloadQuery, is_host_and_port,
 };
 use crate::manifests::{ManifestWorkload, read_file};
 use crate::report::{LocalPasswordSource, SuggestedCommandBuilder};
@@ -108,27 +108,35 @@ impl RunningArgs {
         credentials.reads_secrets = self.live_secrets;
         let mut queries: Vec<WorkloadQuery> = workloads.iter().map(build_live_query).collect();
         for address in &addresses {
-            address.assign(&mut queries).map_err(|error| CliError::Usage(format!("--live-address: {error}")))?;
+            address
+                .add_to_matching_query(&mut queries)
+                .map_err(|error| CliError::Usage(format!("--live-address: {error}")))?;
         }
         let mut alone = Vec::new();
         for address in addresses.iter().filter(|address| address.workload.is_none()) {
             alone.push(Workload::of_address(&address.address));
-            queries.push(WorkloadQuery::of_address(&address.address));
+            queries.push(WorkloadQuery::for_standalone_address(&address.address));
         }
-        let dump = workloads.first().filter(|_| cluster.is_none()).map(ManifestWorkload::set);
-        let saved: Vec<&Value> = dump.into_iter().flat_map(|dump| dump.of_kind("Pod")).collect();
-        let Surveyed { observations, verdicts } = block_on(async {
+        let dump = workloads.first().filter(|_| cluster.is_none()).map(ManifestWorkload::manifest_set);
+        let saved: Vec<&Value> = dump.into_iter().flat_map(|dump| dump.objects_of_kind("Pod")).collect();
+        let SurveyResult { observations, verdicts } = block_on(async {
             let cluster = match cluster.filter(|_| !self.queries_only_addresses_without_workload()) {
                 Some(cluster) => Some(cluster.connect().await?.reader),
                 None => None,
             };
-            let survey =
-                Survey { asker: Asker { settings: access, cluster }, credentials, uses_port_forwards: self.live };
-            survey.run(&queries, &saved).await.map_err(|error| CliError::Run(format!("can't list Pods: {error}")))
+            let survey = ServerSurvey {
+                querier: ServerQuerier { settings: access, cluster },
+                credentials,
+                uses_port_forwards: self.live,
+            };
+            survey
+                .query_and_diagnose_servers(&queries, &saved)
+                .await
+                .map_err(|error| CliError::Run(format!("can't list Pods: {error}")))
         })?;
         let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
         for (workload, observation) in models.chain(&mut alone).zip(observations) {
-            observation.add_to(workload);
+            observation.add_to_model(workload);
         }
         Ok(LiveQueryResults { servers_without_workload: alone, verdicts })
     }
@@ -194,7 +202,7 @@ impl RunningArgs {
 
 fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
     WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
-        .in_resource(workload.name(), workload.is_first())
+        .into_operator_component(workload.name(), workload.is_plain_or_first_component())
 }
 
 fn parse_interval(text: &str) -> Result<Duration, String> {
@@ -230,24 +238,31 @@ impl AccessArgs {
         }
         let (access, credentials) = self.load_tls_and_credentials()?;
         let directives: Vec<String> = directives.iter().map(|name| (*name).to_owned()).collect();
-        let route = Route::Address(address.to_owned());
-        let target =
-            ServerToAsk { route, login: credentials.login_at(address), secrets: None, directives: &directives };
-        let asker = Asker { settings: access, cluster: None };
-        let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
+        let route = ServerRoute::Address(address.to_owned());
+        let target = ServerQuery {
+            route,
+            login: credentials.login_for_standalone_address(address),
+            secrets: None,
+            directives: &directives,
+        };
+        let asker = ServerQuerier { settings: access, cluster: None };
+        let (answers, refusals) = block_on(async { Ok(asker.query_answers_and_errors(&target).await) })?;
         match refusals.first() {
-            Some(Refusal::ConnectionRefused(reason) | Refusal::Unreachable(reason)) => {
+            Some(QueryError::ConnectionRefused(reason) | QueryError::Unreachable(reason)) => {
                 Err(CliError::Run(format!("can't reach {address}: {reason}")))
             }
             Some(refusal) if answers == Answers::default() || answers.is_out_of_connections() => {
-                Err(CliError::Run(format!("measuring the server requires {}", refusal.requirement(address))))
+                Err(CliError::Run(format!("measuring the server requires {}", refusal.describe_missing_input(address))))
             }
             _ => Ok(answers),
         }
     }
 
-    pub(crate) fn load_tls_and_credentials(&self) -> Result<(Access, Credentials), CliError> {
-        Ok((Access { tls: self.load_tls_settings()?, timeout: self.live_timeout.0 }, self.load_credentials()?))
+    pub(crate) fn load_tls_and_credentials(&self) -> Result<(ConnectionSettings, ServerCredentials), CliError> {
+        Ok((
+            ConnectionSettings { tls: self.load_tls_settings()?, timeout: self.live_timeout.0 },
+            self.load_credentials()?,
+        ))
     }
 
     /// Returns false if any credential file is a pipe, which would be empty on a second read.
@@ -256,22 +271,26 @@ impl AccessArgs {
         files.into_iter().flatten().all(|path| path.is_file() || !path.exists())
     }
 
-    fn load_credentials(&self) -> Result<Credentials, CliError> {
+    fn load_credentials(&self) -> Result<ServerCredentials, CliError> {
         let password = match &self.live_password_file {
             Some(path) => Some(read_password(path)?),
             // With `--live-credentials`, a leftover `REDISCLI_AUTH` must not be sent to the servers that the file
             // omits.
             None if self.live_credentials.is_some() => None,
-            None => std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).map(Password::from),
+            None => {
+                std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).map(RedisPassword::from)
+            }
         };
-        let default = Login { user: self.live_user.clone(), password };
-        let Some(path) = &self.live_credentials else { return Ok(Credentials::shared(default)) };
+        let default = RedisLogin { user: self.live_user.clone(), password };
+        let Some(path) = &self.live_credentials else { return Ok(ServerCredentials::with_same_login_for_all(default)) };
         let folder = path.parent().unwrap_or(Path::new(""));
-        Credentials::parse(&read_file_bytes(path)?, default, &|file: &Path| read_file(&folder.join(file)))
-            .map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
+        ServerCredentials::parse_credentials_file(&read_file_bytes(path)?, default, &|file: &Path| {
+            read_file(&folder.join(file))
+        })
+        .map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
     }
 
-    fn load_tls_settings(&self) -> Result<Option<TlsAccess>, CliError> {
+    fn load_tls_settings(&self) -> Result<Option<TlsClientConfigs>, CliError> {
         let Some(authority) = &self.live_ca else { return Ok(None) };
         let authority = read_file_bytes(authority)?;
         let client = match (&self.live_cert, &self.live_key) {
@@ -279,7 +298,7 @@ impl AccessArgs {
             _ => None,
         };
         let client = client.as_ref().map(|(certificate, key)| (certificate.as_slice(), key.as_slice()));
-        TlsAccess::new(&authority, client).map(Some).map_err(|error| CliError::Usage(error.to_string()))
+        TlsClientConfigs::from_pem(&authority, client).map(Some).map_err(|error| CliError::Usage(error.to_string()))
     }
 }
 
@@ -287,8 +306,8 @@ fn read_file_bytes(path: &Path) -> Result<Vec<u8>, CliError> {
     read_file(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
 }
 
-fn read_password(path: &Path) -> Result<Password, CliError> {
+fn read_password(path: &Path) -> Result<RedisPassword, CliError> {
     let text = String::from_utf8(read_file_bytes(path)?);
     let text = text.map_err(|_| CliError::Usage(format!("{}: the password is not UTF-8", path.display())))?;
-    Ok(Password::of_file(&text))
+    Ok(RedisPassword::from_file_contents(&text))
 }

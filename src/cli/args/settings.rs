@@ -12,7 +12,7 @@ use super::links::reject_symlinks_leaving_repository;
 use super::settings_file::{SettingsFile, SettingsPathResolver};
 use super::text_file;
 use crate::cli::failure::CliError;
-use crate::manifests::{BaseCheckout, Boundary, Excludes, folder_of, normalize};
+use crate::manifests::{BaseCheckout, Excludes, PathBoundary, normalize_path, parent_folder};
 use crate::policy::{Policies, PurposeDeclaration};
 use crate::report::RunSettings;
 
@@ -57,9 +57,9 @@ impl SettingsArgs {
     pub(crate) fn load_nearest_settings_file(&self, paths: &[PathBuf]) -> Result<Settings, CliError> {
         reject_symlinks_leaving_repository(paths)?;
         let mut settings = Settings { given: self.given.clone(), ..Settings::default() };
-        let typed = settings.excludes.set_typed(&self.exclude);
+        let typed = settings.excludes.set_command_line_patterns(&self.exclude);
         typed.map_err(|error| CliError::Usage(format!("--exclude: {error}")))?;
-        let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { folder_of(path) });
+        let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { parent_folder(path) });
         if let Some(folder) = &self.settings_from {
             reject_symlinks_leaving_repository([folder])?;
             let base = BaseCheckout::new(folder, named.as_deref().unwrap_or(Path::new("."))).map_err(|error| {
@@ -67,7 +67,7 @@ impl SettingsArgs {
                     text_file::describe_read_error(&error, false, "a folder with a checkout of the repository");
                 CliError::Usage(format!("--settings-from: {}: {reason}", folder.display()))
             })?;
-            settings.excludes.set_base(&base);
+            settings.excludes.use_gitignores_of_base_checkout(&base);
             settings.base = Some(base);
         }
         if self.no_config {
@@ -84,13 +84,13 @@ impl SettingsArgs {
         };
         let source = settings.redirect_to_base_checkout(&path);
         reject_symlinks_leaving_repository([&source])?;
-        let folder = folder_of(&path);
+        let folder = parent_folder(&path);
         let resolver = SettingsPathResolver {
-            boundary: Boundary::around(paths.iter().chain([&folder])),
+            boundary: PathBoundary::from_enclosing_repositories(paths.iter().chain([&folder])),
             base: settings.base.as_ref(),
             folder,
         };
-        if self.config.is_none() && !resolver.boundary.holds_named(&source) && settings.base.is_none() {
+        if self.config.is_none() && !resolver.boundary.is_path_allowed_or_missing(&source) && settings.base.is_none() {
             return Err(CliError::Usage(format!(
                 "{}: this link leads out of its folder; name its target with --config",
                 path.display()
@@ -127,15 +127,18 @@ impl Settings {
         }
         let mut other = Self { base: checkout.cloned(), ..Self::default() };
         let first = paths.first()?;
-        let near = other.find_nearest_settings_file(&if first.is_dir() { first.clone() } else { folder_of(first) });
+        let near = other.find_nearest_settings_file(&if first.is_dir() { first.clone() } else { parent_folder(first) });
         let Some(path) = near.or_else(|| other.find_nearest_settings_file(Path::new("."))) else {
             return Some(Vec::new());
         };
         let source = other.redirect_to_base_checkout(&path);
         reject_symlinks_leaving_repository([&source]).ok()?;
-        let folder = folder_of(&path);
-        let resolver =
-            SettingsPathResolver { boundary: Boundary::around(paths.iter().chain([&folder])), base: checkout, folder };
+        let folder = parent_folder(&path);
+        let resolver = SettingsPathResolver {
+            boundary: PathBoundary::from_enclosing_repositories(paths.iter().chain([&folder])),
+            base: checkout,
+            folder,
+        };
         Some(SettingsFile::read(&source, &resolver, &mut other.excludes).ok()?.purposes)
     }
 
@@ -165,7 +168,8 @@ impl Settings {
 
     /// Returns true if `paths` cover the whole project that plimsoll.toml describes.
     pub(crate) fn paths_cover_whole_project(&self, paths: &[PathBuf]) -> bool {
-        let folder = self.path.as_deref().and_then(|file| fs::canonicalize(folder_of(file)).ok()).unwrap_or_default();
+        let folder =
+            self.path.as_deref().and_then(|file| fs::canonicalize(parent_folder(file)).ok()).unwrap_or_default();
         paths == self.file.paths || paths.iter().flat_map(fs::canonicalize).any(|path| folder.starts_with(path))
     }
 
@@ -173,7 +177,7 @@ impl Settings {
     /// there is one.
     pub(crate) fn redirect_to_base_checkout(&self, file: &Path) -> PathBuf {
         match &self.base {
-            Some(base) if file.as_os_str() != "-" => base.redirect(file),
+            Some(base) if file.as_os_str() != "-" => base.to_base_path(file),
             _ => file.to_owned(),
         }
     }
@@ -189,7 +193,7 @@ impl Settings {
             if real.join(".git").exists() {
                 break;
             }
-            named = normalize(&named.join(".."));
+            named = normalize_path(&named.join(".."));
         }
         None
     }

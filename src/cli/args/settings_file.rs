@@ -13,7 +13,7 @@ use toml::Spanned;
 use super::text_file;
 use crate::cli::failure::CliError;
 use crate::engine;
-use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
+use crate::manifests::{BaseCheckout, Capabilities, Excludes, PathBoundary, UserChartValues, normalize_path};
 use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
@@ -40,9 +40,9 @@ pub(crate) struct SettingsFile {
     pub(crate) chart_folders: Vec<PathBuf>,
     pub(crate) capabilities: Capabilities,
     /// The Helm values of each `[[chart]]` entry with a `path`, by the chart's canonical folder.
-    pub(crate) charts: Vec<(PathBuf, ChartValues)>,
+    pub(crate) charts: Vec<(PathBuf, UserChartValues)>,
     /// The Helm values of each `[[chart]]` entry with a `name`, which selects a chart in the `--charts` folders.
-    pub(crate) charts_by_name: Vec<(String, ChartValues)>,
+    pub(crate) charts_by_name: Vec<(String, UserChartValues)>,
     pub(crate) ignored: Vec<IgnoredRule>,
     pub(crate) purposes: Vec<PurposeDeclaration>,
     pub(crate) images: Vec<ImageAlias>,
@@ -151,7 +151,7 @@ type SpannedSettingsError = (Range<usize>, String);
 pub(super) struct SettingsPathResolver<'a> {
     /// The folder of plimsoll.toml, to which its paths are relative.
     pub(super) folder: PathBuf,
-    pub(super) boundary: Boundary,
+    pub(super) boundary: PathBoundary,
     /// The `--settings-from` checkout, from which the policies and the baseline are read.
     pub(super) base: Option<&'a BaseCheckout>,
 }
@@ -215,7 +215,9 @@ impl SettingsFile {
         let mut patterns = Vec::new();
         for pattern in &written.exclude {
             patterns.push(pattern.get_ref().clone());
-            excludes.set_written(&resolver.folder, &patterns).map_err(|error| (pattern.span(), error))?;
+            excludes
+                .set_settings_file_patterns(&resolver.folder, &patterns)
+                .map_err(|error| (pattern.span(), error))?;
         }
         let ChartEntries { by_folder: charts, by_name: stored_charts } =
             validate_chart_entries(written.chart, resolver)?;
@@ -254,8 +256,8 @@ impl SettingsFile {
 
 /// The Helm values of the `[[chart]]` entries, split by how each entry selects its chart.
 struct ChartEntries {
-    by_folder: Vec<(PathBuf, ChartValues)>,
-    by_name: Vec<(String, ChartValues)>,
+    by_folder: Vec<(PathBuf, UserChartValues)>,
+    by_name: Vec<(String, UserChartValues)>,
 }
 
 fn validate_chart_entries(
@@ -268,7 +270,7 @@ fn validate_chart_entries(
         let folder = chart.path.as_ref().map(|path| resolve_chart_folder(path, resolver)).transpose()?;
         let (files, release) = (resolver.resolve_existing_paths(&chart.values, None)?, chart.release_name);
         let capabilities = validate_helm_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
-        let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
+        let values = UserChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
         match (folder, chart.name) {
             (Some(folder), None) => charts.push((folder, values)),
             (None, Some(name)) => stored_charts.push((name, values)),
@@ -293,7 +295,7 @@ fn to_failure_with_line_and_column(
     file_text: &str,
     (span, message): SpannedSettingsError,
 ) -> CliError {
-    let Position { line, column, .. } = Position::START.after(file_text.get(..span.start).unwrap_or_default());
+    let Position { line, column, .. } = Position::START.advanced_past(file_text.get(..span.start).unwrap_or_default());
     CliError::Usage(format!("{file_name}:{line}:{column}: {message}"))
 }
 
@@ -362,7 +364,7 @@ fn validate_purpose_entry(
     let value = text
         .parse::<Purpose>()
         .map_err(|error| (written.value.span(), format!("`{text}` is not a purpose; {error}")))?;
-    let purpose = KnownPurpose::declared(value, PurposeSource::Settings);
+    let purpose = KnownPurpose::from_declaration(value, PurposeSource::Settings);
     let mut declaration = PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() };
     if let Some(paths) = &written.paths {
         if paths.get_ref().is_empty() {
@@ -419,7 +421,7 @@ fn validate_helm_capabilities(
     api_versions: Vec<String>,
 ) -> Result<Capabilities, SpannedSettingsError> {
     let checked =
-        version.map(|text| Capabilities::check_kube_version(text.get_ref()).map_err(|error| (text.span(), error)));
+        version.map(|text| Capabilities::validate_kube_version(text.get_ref()).map_err(|error| (text.span(), error)));
     Ok(Capabilities { kube_version: checked.transpose()?, api_versions })
 }
 
@@ -431,8 +433,8 @@ fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Rule
 
 impl SettingsPathResolver<'_> {
     fn resolve_within_repository(&self, written: &Spanned<String>) -> Result<PathBuf, SpannedSettingsError> {
-        let path = normalize(&self.folder.join(written.get_ref()));
-        if !self.boundary.holds_named(&path) {
+        let path = normalize_path(&self.folder.join(written.get_ref()));
+        if !self.boundary.is_path_allowed_or_missing(&path) {
             let message = format!("{} leads out of the repository; name it on the command line", path.display());
             return Err((written.span(), message));
         }
@@ -450,7 +452,7 @@ impl SettingsPathResolver<'_> {
         let mut resolved = Vec::with_capacity(paths.len());
         for written in paths {
             let path = self.resolve_within_repository(written)?;
-            if !base.map_or_else(|| path.exists(), |base| base.redirect(&path).exists()) {
+            if !base.map_or_else(|| path.exists(), |base| base.to_base_path(&path).exists()) {
                 return Err((written.span(), format!("{} does not exist", path.display())));
             }
             resolved.push(path);

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::diagnostics::print_diagnostics;
 use crate::cli::failure::CliError;
 use crate::manifests::{STDIN, read_file, read_stdin};
-use crate::yaml::{decode, find_replaced_bytes, read_documents};
+use crate::yaml::{decode_file, parse_objects, warn_about_invalid_utf8};
 
 /// The description of a policy file, for error messages.
 pub(crate) const POLICY_FILE_DESCRIPTION: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
@@ -17,7 +17,7 @@ pub(crate) const POLICY_FILE_DESCRIPTION: &str = "a YAML file with RedisPolicy o
 /// Ignored YAML values, such as the first of two equal keys, are reported on standard error.
 pub(crate) fn read_text_file(path: &Path, expected_content: &str) -> Result<(String, String), CliError> {
     let (name, text) = read_text_file_without_yaml_notes(path, expected_content)?;
-    print_diagnostics(&read_documents(&name, &text).notes);
+    print_diagnostics(&parse_objects(&name, &text).notes);
     Ok((name, text))
 }
 
@@ -32,8 +32,8 @@ pub(crate) fn read_text_file_without_yaml_notes(
     let bytes = read.map_err(|error| {
         CliError::Usage(format!("{name}: {}", describe_read_error(&error, path.is_dir(), expected_content)))
     })?;
-    let (text, encoding) = decode(bytes).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
-    print_diagnostics(find_replaced_bytes(&name, &text, encoding).as_slice());
+    let (text, encoding) = decode_file(bytes).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
+    print_diagnostics(warn_about_invalid_utf8(&name, &text, encoding).as_slice());
     Ok((name, text))
 }
 

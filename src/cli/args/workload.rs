@@ -12,7 +12,7 @@ use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
 use crate::cli::failure::CliError;
 use crate::cluster::{ListScope, ReadError, item_of_list};
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
-use crate::manifests::{Document, Manifests};
+use crate::manifests::{ManifestDocument, Manifests};
 use crate::operators;
 use crate::patch::plan;
 use crate::report::MarkedWorkload;
@@ -218,11 +218,11 @@ impl GivenWorkload {
 
 /// Builds the model of an operator's custom resource, under the resource's name; `None` for any other object.
 fn read_workload_of_operator_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> {
-    let expansion = operators::expand(object, inventory)?;
+    let expansion = operators::expand_into_components(object, inventory)?;
     let component = expansion.components.first()?;
-    let mut workload = component.read(inventory.into())?;
+    let mut workload = component.read_workload_model(inventory.into())?;
     workload.references.extend(expansion.references.iter().cloned());
-    component.present(&mut workload);
+    component.attribute_model_to_resource(&mut workload);
     Some(workload)
 }
 
@@ -269,12 +269,12 @@ struct ObjectsFromFiles {
 impl ObjectsFromFiles {
     /// Reads the objects in `paths`, and prints to standard error what could not be read.
     fn read(paths: &[PathBuf]) -> Self {
-        let mut manifests = Manifests::read(paths);
+        let mut manifests = Manifests::read_keeping_all_objects(paths);
         for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
         let are_complete = manifests.diagnostics.is_empty();
-        let objects = manifests.documents.into_iter().map(Document::into_value);
+        let objects = manifests.documents.into_iter().map(ManifestDocument::into_object);
         Self { all: objects.map(|object| plan::expand_plan_if_present(&object)).collect(), are_complete }
     }
 }

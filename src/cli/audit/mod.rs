@@ -31,7 +31,7 @@ use crate::audit::{
     AuditRun, RedisPodIndex, Shard, dry_run_fixes, find_webhook_settings_in_dump, measure_node_memory_in_dump,
 };
 use crate::kubernetes::{Kind, quote_for_shell};
-use crate::manifests::{ManifestSet, Unseen, name_unjudged};
+use crate::manifests::{ManifestSet, UnseenClusterObjects, describe_unjudged_objects};
 use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
 use crate::report::{RunReport, SuggestedCommandBuilder};
 use crate::rules;
@@ -133,7 +133,8 @@ impl Audit {
             objects;
         let installed = installed.as_ref();
         let (policies, mut settings) = policies.merge_with_cluster_settings(installed, &set);
-        let reach = WebhookNamespaceSelectors::from_webhook_configurations(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
+        let reach =
+            WebhookNamespaceSelectors::from_webhook_configurations(set.objects_of_kind(Kind::MUTATING_WEBHOOKS.name));
         let enforced = self.policies_for_enforce_mode_forecast(&policies, installed, &set)?;
         if !self.policies.has_policy_files() {
             warn_if_policies_weaken_defaults(&set, &enforced.installation_defaults());
@@ -160,7 +161,7 @@ impl Audit {
             now,
         };
         let selection = self.build_selection(names, namespace.as_ref());
-        let unread_redis = set.unread_redis;
+        let unread_redis = set.unread_redis_count;
         progress::start_stage("Checking workloads");
         let (mut report, histories) = run.run_and_build_report(set, &selection)?;
         if report.has_ignored_purpose {
@@ -256,7 +257,7 @@ impl Audit {
         let profile =
             Policies::from_installation_defaults(&defaults).map_err(|error| CliError::Run(error.to_string()))?;
         let (policies, _refused) = profile.of_objects(list_policy_and_exception_objects(set));
-        Ok(policies.with_namespaces(set.namespaces()).at(Timestamp::now()))
+        Ok(policies.with_namespaces(set.labels_by_namespace()).at(Timestamp::now()))
     }
 
     /// Returns true if `namespace` is audited. `only_namespace` is set if a single namespace was read from a cluster.
@@ -330,7 +331,7 @@ impl Audit {
         match &self.from_dump {
             dump if !dump.is_empty() => Ok(self.read_dump()),
             _ if !self.reads_cluster() => {
-                let set = ManifestSet::of_cluster(Vec::new(), 0, Unseen::default());
+                let set = ManifestSet::from_cluster_objects(Vec::new(), 0, UnseenClusterObjects::default());
                 Ok(ClusterObjectsRead {
                     set,
                     unread: Vec::new(),
@@ -353,14 +354,14 @@ impl Audit {
             selector: self.selector.clone(),
         };
         let objects = ClusterObjectsRead::read_from_cluster(&self.cluster, scope)?;
-        print_diagnostics(&name_unjudged(&objects.set.unjudged));
+        print_diagnostics(&describe_unjudged_objects(&objects.set.unjudged));
         Ok(objects)
     }
 
     fn read_dump(&self) -> ClusterObjectsRead {
         progress::start_stage("Reading the dump");
-        let set = ManifestSet::read(&self.from_dump, None).into_saved();
-        print_diagnostics(&name_unjudged(&set.unjudged));
+        let set = ManifestSet::read_paths(&self.from_dump, None).into_cluster_dump();
+        print_diagnostics(&describe_unjudged_objects(&set.unjudged));
         print_diagnostics(&set.notes);
         print_diagnostics(&set.diagnostics);
         // Node memory needs all Pods. Only the user knows whether the dump has them all, and confirms that with `-A`.
@@ -370,7 +371,7 @@ impl Audit {
         let installed = find_webhook_settings_in_dump(&set);
         ClusterObjectsRead {
             unread: set.diagnostics.clone(),
-            is_complete: !set.absent,
+            is_complete: !set.has_missing_path,
             nodes,
             namespace: None,
             pods,

@@ -16,7 +16,9 @@ use super::failure::CliError;
 use super::progress;
 use crate::change::{ProjectState, compare_project_states};
 use crate::check::ProjectCheck;
-use crate::manifests::{BaseCheckout, ChangedFiles, ManifestWorkload, Project, complete_policies, find_repository};
+use crate::manifests::{
+    BaseCheckout, ChangedFiles, ManifestWorkload, Project, add_repository_facts_to_policies, find_repository_root,
+};
 use crate::policy::Policies;
 use crate::report::{ChangeKind, RunReport};
 use crate::yaml::Diagnostic;
@@ -68,7 +70,7 @@ impl EarlierState {
         let first = paths.first().cloned().unwrap_or_default();
         let reads_stdin = paths.iter().any(|path| path.as_os_str() == "-");
         let real_path = fs::canonicalize(&first).or_else(|_| fs::canonicalize(".")).unwrap_or_default();
-        let repository = find_repository(&real_path);
+        let repository = find_repository_root(&real_path);
         let unreadable = |error| CliError::Usage(format!("--before: {argument}: {error}"));
         let mut state = Self { before_argument: argument.to_owned(), checkout: None, revision: None };
         if path.exists() {
@@ -79,9 +81,9 @@ impl EarlierState {
                 )));
             }
             if path.is_dir() && !reads_stdin {
-                state.checkout = BaseCheckout::find_for(&path, paths).map_err(unreadable)?;
+                state.checkout = BaseCheckout::detect_for_checked_paths(&path, paths).map_err(unreadable)?;
             }
-            settings.excludes.leave_out(&path, &real_path);
+            settings.excludes.exclude_path(&path, &real_path);
         } else if reads_stdin {
             return Err(CliError::Usage(format!(
                 "--before: {argument} is no file or folder, and only those can be compared with standard input; name a PATH"
@@ -118,19 +120,19 @@ impl EarlierState {
             Some(checkout) => input.with_paths_mapped_into_checkout(checkout),
             None => input.with_other_path(Path::new(&self.before_argument)),
         };
-        let excludes = settings.excludes.for_checkout(checkout.as_ref());
+        let excludes = settings.excludes.rebase_onto_checkout(checkout.as_ref());
         let mut sources = earlier.find_manifests_overlays_and_charts(&excludes);
         if let Some(checkout) = &checkout {
-            if self.revision.is_some() && sources.borrow_private_files(checkout) {
+            if self.revision.is_some() && sources.copy_missing_overlay_files_into(checkout) {
                 sources = earlier.find_manifests_overlays_and_charts(&excludes);
             }
-            [input.options.changed, earlier.options.changed] = ChangedFiles::between(checkout).map(Some);
+            [input.options.changed, earlier.options.changed] = ChangedFiles::between_checkouts(checkout).map(Some);
             input.options.renders_all |= is_settings_file_changed(input, checkout);
             earlier.options.renders_all = input.options.renders_all;
         }
         let (present, project) = input.load_with_earlier_state(settings, policies, &earlier, sources)?;
         if self.revision.is_none()
-            && project.objects() == 0
+            && project.count_objects() == 0
             && !project.has_sources
             && !Path::new(&self.before_argument).is_dir()
         {
@@ -152,7 +154,8 @@ impl EarlierState {
     ) -> RunReport {
         let checkout = self.checkout.as_ref();
         let policies = self.map_policy_paths_into_earlier_checkout(present, project, input);
-        let old_workloads = project.sets().flat_map(|set| set.workloads_under(Some(&policies))).collect();
+        let old_workloads =
+            project.manifest_sets().flat_map(|set| set.redis_workloads_with_image_aliases(Some(&policies))).collect();
         progress::start_stage("Comparing");
         let old = ProjectState::new(project, &policies, old_workloads, checkout);
         let new = ProjectState::new(present.check.project, present.check.policies, workloads, None);
@@ -168,7 +171,7 @@ impl EarlierState {
         if is_replaced
             && checkout.is_none()
             && present.check.project.has_sources
-            && present.input.options.typed.release.is_none()
+            && present.input.options.command_line_values.release.is_none()
         {
             let message =
                 "to compare a chart with a running release, pass its --release-name, -n and --values".to_owned();
@@ -185,18 +188,18 @@ impl EarlierState {
     /// input that the checkout still lacks.
     fn checkout_with_renames_resolved(&self, input: &ProjectInput) -> Option<BaseCheckout> {
         let mut checkout = self.checkout.clone()?;
-        let typed_values = &input.options.typed.files;
+        let typed_values = &input.options.command_line_values.files;
         let settings_paths = input.options.charts.iter().flat_map(|(chart, values)| values.files.iter().chain([chart]));
         let mut named = input.paths().iter().chain(typed_values).chain(settings_paths);
         if let Some(revision) = &self.revision
-            && named.any(|path| checkout.find(path).is_none())
+            && named.any(|path| checkout.find_existing_base_path(path).is_none())
         {
             checkout.former_names = revision.map_renamed_files_to_former_paths();
         }
         for (paths, effect) in
             [(input.paths(), "its servers count as created"), (typed_values.as_slice(), "both states get these values")]
         {
-            for path in paths.iter().filter(|path| path.exists() && checkout.find(path).is_none()) {
+            for path in paths.iter().filter(|path| path.exists() && checkout.find_existing_base_path(path).is_none()) {
                 let message = format!("it is not in {}, so {effect}", self.before_argument);
                 print_diagnostics(&[Diagnostic::of_file(&path.display().to_string(), message)]);
             }
@@ -216,12 +219,13 @@ impl EarlierState {
         if let Some(checkout) = &self.checkout {
             let ignored_paths = ignored.iter_mut().flat_map(|ignored| &mut ignored.paths);
             for path in ignored_paths.chain(purposes.iter_mut().flat_map(|declaration| &mut declaration.paths)) {
-                *path = checkout.redirect(path);
+                *path = checkout.to_base_path(path);
             }
         }
         let mut policies = present.check.policies.clone();
         policies.ignored = ignored.into();
-        let (policies, _mistakes) = complete_policies(policies, project.sets(), &purposes, &input.options.boundary);
+        let (policies, _mistakes) =
+            add_repository_facts_to_policies(policies, project.manifest_sets(), &purposes, &input.options.boundary);
         policies
     }
 }
@@ -231,7 +235,9 @@ fn is_settings_file_changed(input: &ProjectInput, checkout: &BaseCheckout) -> bo
     let starts: Vec<PathBuf> =
         input.paths().iter().map(PathBuf::as_path).chain([Path::new(".")]).flat_map(fs::canonicalize).collect();
     let mut files = starts.iter().flat_map(|start| start.ancestors()).map(|folder| folder.join(SETTINGS_FILE_NAME));
-    files.any(|file| checkout.find(&file).is_some_and(|old| old != file) && input.options.is_changed(&file))
+    files.any(|file| {
+        checkout.find_existing_base_path(&file).is_some_and(|old| old != file) && input.options.counts_as_changed(&file)
+    })
 }
 
 /// Rewrites the source locations of removed workloads, from the temporary checkout to the paths in the working tree.
@@ -239,7 +245,7 @@ fn map_report_paths_to_working_tree(report: &mut RunReport, checkout: &BaseCheck
     for reported in &mut report.workloads {
         let finding_spots = reported.findings.iter_mut().filter_map(|finding| finding.spot.as_mut());
         for location in finding_spots.chain(&mut reported.spot) {
-            if let Some(name) = checkout.name_in_working_tree(Path::new(&*location.file)) {
+            if let Some(name) = checkout.to_working_tree_path(Path::new(&*location.file)) {
                 location.file = name.display().to_string().into();
             }
         }

@@ -21,7 +21,7 @@ pub(super) fn with_purposes_declared_in_checkout(
     };
     if let Some(checkout) = checkout {
         for path in declarations.iter_mut().flat_map(|declaration| &mut declaration.paths) {
-            *path = checkout.redirect(path);
+            *path = checkout.to_base_path(path);
         }
     }
     let run_declarations = policies.repository.iter().flat_map(|repository| &repository.declarations);

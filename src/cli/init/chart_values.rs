@@ -10,7 +10,7 @@ use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::ruleset_notes::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
-use crate::manifests::{Boundary, list_sources, quote_toml, read_file};
+use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file};
 use crate::report::format_count_with_noun;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
@@ -28,7 +28,11 @@ pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let mut images = Vec::new();
     for alias in &settings.file.images {
-        images.push(format!("  - {{match: {}, like: {}}}\n", quote_toml(&alias.pattern), quote_toml(&alias.like)));
+        images.push(format!(
+            "  - {{match: {}, like: {}}}\n",
+            quote_toml_string(&alias.pattern),
+            quote_toml_string(&alias.like)
+        ));
     }
     if !images.is_empty() {
         images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
@@ -90,9 +94,12 @@ fn find_argo_application_file(settings: &Settings, repository_root: &Path) -> Op
     let paths = [repository_root.to_owned()];
     let mut excludes = settings.excludes.clone();
     excludes.skips_test_data = true;
-    list_sources(&paths, &excludes, &Boundary::around(&paths)).files.into_iter().find(|file| {
-        let bytes = read_file(file).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
-        text.contains("argoproj.io/v1") && kind.is_match(&text)
-    })
+    find_all_as_plain_files(&paths, &excludes, &PathBoundary::from_enclosing_repositories(&paths))
+        .files
+        .into_iter()
+        .find(|file| {
+            let bytes = read_file(file).unwrap_or_default();
+            let text = String::from_utf8_lossy(&bytes);
+            text.contains("argoproj.io/v1") && kind.is_match(&text)
+        })
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::questions::{Prompter, print_paragraph};
 use crate::cli::failure::CliError;
 use crate::cli::output::print_bytes;
-use crate::manifests::{ChartEntry, ChartValues, UnpairedValues};
+use crate::manifests::{ChartEntry, UnpairedValues, UserChartValues};
 use crate::workload::KnownChart;
 
 #[derive(Default)]
@@ -59,11 +59,11 @@ impl ChartPairing {
     }
 
     /// Returns the folder and the values of each paired chart, in the form that the render options use.
-    pub(super) fn list_chart_folders_with_values(&self) -> Vec<(PathBuf, ChartValues)> {
+    pub(super) fn list_chart_folders_with_values(&self) -> Vec<(PathBuf, UserChartValues)> {
         let mut charts = Vec::new();
         for ChartEntry { path, values, set, .. } in &self.entries {
             let files = values.iter().map(PathBuf::from).collect();
-            let values = ChartValues { files, set: set.clone(), ..ChartValues::default() };
+            let values = UserChartValues { files, set: set.clone(), ..UserChartValues::default() };
             charts.extend(fs::canonicalize(path).map(|folder| (folder, values)));
         }
         charts

@@ -5,7 +5,7 @@ use super::questions::{Prompter, print_indented, print_paragraph};
 use super::servers::RepositoryScan;
 use crate::cli::failure::CliError;
 use crate::kubernetes::to_printable_line;
-use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote_toml};
+use crate::manifests::{ChartEntry, CoverageGap, Project, SuggestedSetting, quote_toml_string};
 use crate::yaml::Diagnostic;
 
 /// The candidates for the `exclude` list of plimsoll.toml.
@@ -30,18 +30,18 @@ impl PathExclusions {
         questions: &mut Prompter,
     ) -> Result<Self, CliError> {
         let mut exclusions: Vec<PathExclusion> = Vec::new();
-        for Gap { diagnostic, suggested_setting: settlement } in survey.project.list_gaps() {
+        for CoverageGap { diagnostic, suggested_setting: settlement } in survey.project.list_coverage_gaps() {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired_values.iter().any(|values| values.file == file);
             let reason = to_printable_line(&Diagnostic { help: None, ..diagnostic }.to_string());
             let (patterns, is_sample) = match settlement {
-                Some(Settlement::Chart(entry)) => {
+                Some(SuggestedSetting::Chart(entry)) => {
                     chart_entries.push(entry);
                     continue;
                 }
-                Some(Settlement::Sample(pattern)) => (vec![pattern], true),
-                Some(Settlement::Exclude(patterns)) if !is_asked_for => (patterns, false),
-                Some(Settlement::Exclude(_)) | None => continue,
+                Some(SuggestedSetting::Sample(pattern)) => (vec![pattern], true),
+                Some(SuggestedSetting::Exclude(patterns)) if !is_asked_for => (patterns, false),
+                Some(SuggestedSetting::Exclude(_)) | None => continue,
             };
             if exclusions.iter().all(|known| known.patterns != patterns) {
                 let input = patterns.join(" or ");
@@ -61,7 +61,7 @@ impl PathExclusions {
     pub(super) fn format_toml_section(&self) -> Option<String> {
         let mut lines = Vec::new();
         for PathExclusion { patterns, reason, is_chosen } in &self.0 {
-            let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml(pattern)).collect();
+            let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml_string(pattern)).collect();
             lines.push(format!("  # {reason}\n  {}{},\n", if *is_chosen { "" } else { "# " }, quoted.join(", ")));
         }
         let comment = "# Plimsoll can't compare these. A change that reaches one fails, unless it is excluded here.\n\
@@ -81,12 +81,16 @@ pub(super) struct ComparisonCoverage {
 
 impl ComparisonCoverage {
     pub(super) fn new(project: &Project, excluded: &PathExclusions) -> Self {
-        let mut lines: Vec<String> = project.list_gaps().into_iter().map(|gap| gap.advise().to_string()).collect();
+        let mut lines: Vec<String> =
+            project.list_coverage_gaps().into_iter().map(|gap| gap.into_diagnostic_with_advice().to_string()).collect();
         for PathExclusion { patterns, reason, .. } in excluded.0.iter().filter(|exclusion| exclusion.is_chosen) {
             let pattern = patterns.join(" and ");
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));
         }
-        Self { uncompared_inputs: lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }
+        Self {
+            uncompared_inputs: lines,
+            has_servers: project.manifest_sets().any(|set| !set.redis_workloads().is_empty()),
+        }
     }
 
     /// Prints which servers `check --before` compares. `has_existing_excludes` is true if an existing plimsoll.toml

@@ -10,8 +10,8 @@ use super::workflow::format_check_path_arguments;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::CliError;
 use crate::kubernetes::{array_at, text_at};
-use crate::manifests::{quote_toml, read_file};
-use crate::yaml::read_documents;
+use crate::manifests::{quote_toml_string, read_file};
+use crate::yaml::parse_objects;
 
 pub(super) const FILE: &str = ".gitlab/plimsoll.yml";
 pub(super) const PIPELINE: &str = ".gitlab-ci.yml";
@@ -35,7 +35,7 @@ pub(super) fn write_ci_job(
     let command = format!("plimsoll check {paths}{}", if allows_downloads { " --allow-download" } else { "" });
     let mut job = JOB.replace("VERSION", env!("CARGO_PKG_VERSION")).replace("plimsoll check .", &command);
     let bytes = read_file(&repository_root.join(PIPELINE)).unwrap_or_default();
-    let documents = read_documents(PIPELINE, &String::from_utf8_lossy(&bytes));
+    let documents = parse_objects(PIPELINE, &String::from_utf8_lossy(&bytes));
     // The pipeline is the last YAML document, because a header document with `spec` may precede it.
     let pipeline = documents.objects.last().map_or(&Value::Null, |document| &document.value);
     let has_rules = has_job_for_every_merge_request(pipeline);
@@ -44,7 +44,7 @@ pub(super) fn write_ci_job(
     }
     let stages: Vec<&str> = array_at(pipeline, "/stages").iter().filter_map(Value::as_str).collect();
     if let Some(stage) = stages.iter().find(|stage| !stage.starts_with('.') && !stages.contains(&"test")) {
-        job = job.replacen("stage: test", &format!("stage: {}", quote_toml(stage)), 1);
+        job = job.replacen("stage: test", &format!("stage: {}", quote_toml_string(stage)), 1);
     }
     if file.write_unless_exists(&job, "checks each merge request")? {
         print_indented("In it, replace OWNER with the owner of the repository that you take Plimsoll from.")?;

@@ -2,7 +2,7 @@
 
 use super::questions::{Prompter, print_indented, print_paragraph};
 use crate::cli::failure::CliError;
-use crate::manifests::quote_toml;
+use crate::manifests::quote_toml_string;
 use crate::policy::ImageAlias;
 use crate::workload::split_repository_and_tag;
 
@@ -55,7 +55,11 @@ impl PrivateImages {
     /// Formats the `[[image]]` sections of plimsoll.toml. Unconfirmed guesses are commented out.
     pub(super) fn format_toml_sections(&self) -> Vec<String> {
         let entry = |alias: &ImageAlias| {
-            format!("[[image]]\nmatch = {}\nlike = {}", quote_toml(&alias.pattern), quote_toml(&alias.like))
+            format!(
+                "[[image]]\nmatch = {}\nlike = {}",
+                quote_toml_string(&alias.pattern),
+                quote_toml_string(&alias.like)
+            )
         };
         let mut sections = Vec::new();
         for alias in &self.declared {

@@ -32,7 +32,7 @@ use super::failure::CliError;
 use super::output::print_to_stdout;
 use super::purposes::warn_that_purposes_need_newer_ruleset;
 use crate::kubernetes::quote_for_shell;
-use crate::manifests::{find_repository, folder_of};
+use crate::manifests::{find_repository_root, parent_folder};
 use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, InstallationDefaults, MemorySize};
 use crate::rules::ruleset::{
     Ruleset, RulesetParseError, should_infer_and_respect_server_purpose,
@@ -94,7 +94,7 @@ impl InitCommand {
         let input = ProjectArgs::for_working_directory(charts.clone(), self.allow_download);
         let start_folder = canonicalize_folder(Path::new("."))?;
         let folder = self.change_to_project_folder(&input)?;
-        let root = find_repository(&folder).unwrap_or(&folder);
+        let root = find_repository_root(&folder).unwrap_or(&folder);
         let settings_file = NewFile::new(&folder, SETTINGS_FILE_NAME, &start_folder);
         let values_file = NewFile::new(&folder, VALUES, &start_folder);
         let is_gitlab = root.join(gitlab::PIPELINE).is_file();
@@ -139,7 +139,7 @@ impl InitCommand {
             );
         }
         print_to_stdout(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
-        coverage.print_uncompared_servers(is_kept && settings.excludes.has_written())?;
+        coverage.print_uncompared_servers(is_kept && settings.excludes.has_settings_file_patterns())?;
         Ok(ExitCode::SUCCESS)
     }
 
@@ -147,7 +147,7 @@ impl InitCommand {
     /// that folder is used instead, because a new file in `DIR` would hide the existing file.
     fn change_to_project_folder(&self, input: &ProjectArgs) -> Result<PathBuf, CliError> {
         env::set_current_dir(&self.folder).map_err(|error| build_folder_error(&self.folder, &error))?;
-        if let Some(folder) = input.load_settings()?.path.as_deref().map(folder_of) {
+        if let Some(folder) = input.load_settings()?.path.as_deref().map(parent_folder) {
             env::set_current_dir(&folder).map_err(|error| build_folder_error(&folder, &error))?;
         }
         canonicalize_folder(Path::new("."))

@@ -7,7 +7,9 @@ use std::{fmt, io};
 use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use crate::cli::failure::CliError;
 use crate::cli::progress::ProgressGuard;
-use crate::manifests::{Boundary, ChartEntry, ChartValues, ManifestSet, ManifestWorkload, Project, UnpairedValues};
+use crate::manifests::{
+    ChartEntry, ManifestSet, ManifestWorkload, PathBoundary, Project, UnpairedValues, UserChartValues,
+};
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, format_count_with_noun};
@@ -26,7 +28,7 @@ pub(super) struct RepositoryScan {
     /// The private images that look like copies of public images.
     pub(super) guessed_aliases: Vec<ImageAlias>,
     pub(super) project: Project,
-    pub(super) boundary: Boundary,
+    pub(super) boundary: PathBoundary,
 }
 
 /// A workload, or an operator's custom resource, that runs Redis servers.
@@ -67,12 +69,12 @@ pub(super) struct PurposeFlag {
 pub(super) fn scan_repository(
     args: &ProjectArgs,
     ruleset: Ruleset,
-    charts: Vec<(PathBuf, ChartValues)>,
+    charts: Vec<(PathBuf, UserChartValues)>,
     excluded_patterns: &[String],
 ) -> Result<RepositoryScan, CliError> {
     let _progress = ProgressGuard::start();
     let mut settings = args.load_settings()?;
-    settings.excludes.set_written(Path::new("."), excluded_patterns).map_err(CliError::Run)?;
+    settings.excludes.set_settings_file_patterns(Path::new("."), excluded_patterns).map_err(CliError::Run)?;
     let mut input = args.resolve_input(&settings)?;
     input.options.charts = charts;
     input.set_ruleset(Some(ruleset));
@@ -80,7 +82,7 @@ pub(super) fn scan_repository(
         .map_err(|error| CliError::Run(error.to_string()))?;
     let LoadedProject { mut project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
     let (mut servers, mut copies) = (Vec::new(), Vec::new());
-    for manifest in project.sets().flat_map(ManifestSet::workloads) {
+    for manifest in project.manifest_sets().flat_map(ManifestSet::redis_workloads) {
         add_image_alias_guesses(&mut copies, &manifest);
         // A workload with only Sentinels is skipped, because it is not a cache, a queue or a store.
         if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
@@ -98,7 +100,7 @@ pub(super) fn scan_repository(
     servers.extend(project.unpaired.iter().map(DiscoveredServer::from_unpaired_values));
     Ok(RepositoryScan {
         servers,
-        guessed_charts: project.list_guessed_entries(),
+        guessed_charts: project.list_chart_settings_for_guessed_environments(),
         unpaired_values: std::mem::take(&mut project.unpaired),
         guessed_aliases: copies,
         project,
@@ -168,7 +170,7 @@ impl RepositoryScan {
             count @ 1.. if count == self.unpaired_values.len() => {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
-            0 if self.project.list_gaps().is_empty() => writeln!(page.out, "Found no Redis.")?,
+            0 if self.project.list_coverage_gaps().is_empty() => writeln!(page.out, "Found no Redis.")?,
             0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
             count => writeln!(page.out, "Found {}:", format_count_with_noun(count, "Redis workload"))?,
         }
@@ -191,7 +193,7 @@ impl DiscoveredServer {
             name: object.name.clone(),
             file: manifest.file().trim_start_matches("./").to_owned(),
             needs_file: object.namespace.is_empty(),
-            detected_purpose: manifest.purpose(policies),
+            detected_purpose: manifest.find_purpose(policies),
             chosen_purpose: None,
             maxmemory_estimate: MaxmemoryEstimate::for_workload(&manifest.workload),
         }
@@ -209,7 +211,7 @@ impl DiscoveredServer {
     /// see.
     pub(super) fn needs_purpose_declaration(&self) -> bool {
         !self.has_declared_purpose()
-            && !self.detected_purpose.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
+            && !self.detected_purpose.as_ref().is_some_and(|known| known.source.is_visible_to_webhook())
     }
 
     pub(super) fn is_inferred_queue(&self) -> bool {

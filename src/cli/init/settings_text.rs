@@ -7,7 +7,7 @@ use super::gate::PathExclusions;
 use super::images::PrivateImages;
 use super::servers::DiscoveredServer;
 use crate::kubernetes::to_printable_line;
-use crate::manifests::{ChartEntry, quote_toml};
+use crate::manifests::{ChartEntry, quote_toml_string};
 use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
@@ -45,7 +45,8 @@ pub(super) fn format_plimsoll_toml(
         format!("# The memory limit of a new server that names no memory.\n{default_memory}"),
     ];
     if !chart_folders.is_empty() {
-        let folders: Vec<String> = chart_folders.iter().map(|folder| quote_toml(&folder.to_string_lossy())).collect();
+        let folders: Vec<String> =
+            chart_folders.iter().map(|folder| quote_toml_string(&folder.to_string_lossy())).collect();
         sections.push(format!("# The charts that your releases use.\ncharts = [{}]", folders.join(", ")));
     }
     sections.extend(exclusions.format_toml_section());
@@ -81,21 +82,21 @@ pub(super) fn format_plimsoll_toml(
 }
 
 fn format_chart_entry(entry: &ChartEntry) -> String {
-    entry.list_lines().join("\n")
+    entry.to_toml_lines().join("\n")
 }
 
 /// Formats a `[[purpose]]` entry of plimsoll.toml that matches `server` and no other server.
 fn format_purpose_entry(server: &DiscoveredServer, purpose: &str, all_servers: &[DiscoveredServer]) -> String {
     if server.name.is_empty() {
-        return format!("[[purpose]]\nvalue = \"{purpose}\"\npaths = [{}]", quote_toml(&server.file));
+        return format!("[[purpose]]\nvalue = \"{purpose}\"\npaths = [{}]", quote_toml_string(&server.file));
     }
     let mut name = server.namespaced_name();
     // A leading `/` is added, because a bare name would also match servers of the same file that have a namespace.
     if all_servers.iter().any(|other| other.name == name && other.file == server.file && !other.namespace.is_empty()) {
         name.insert(0, '/');
     }
-    let entry = format!("[[purpose]]\nvalue = \"{purpose}\"\nworkloads = [{}]", quote_toml(&name));
-    if server.needs_file { format!("{entry}\npaths = [{}]", quote_toml(&server.file)) } else { entry }
+    let entry = format!("[[purpose]]\nvalue = \"{purpose}\"\nworkloads = [{}]", quote_toml_string(&name));
+    if server.needs_file { format!("{entry}\npaths = [{}]", quote_toml_string(&server.file)) } else { entry }
 }
 
 /// Lists the servers without a declared purpose, followed by an example `[[purpose]]` entry; `None` if there are

@@ -7,7 +7,7 @@ use super::questions::print_indented;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::CliError;
 use crate::kubernetes::quote_for_shell;
-use crate::manifests::{normalize, quote_toml};
+use crate::manifests::{normalize_path, quote_toml_string};
 
 pub(super) const FILE: &str = ".github/workflows/plimsoll.yml";
 
@@ -41,7 +41,7 @@ pub(super) fn write_github_workflow(
 ) -> Result<(), CliError> {
     let mut inputs = Vec::new();
     if !settings_folder.as_os_str().is_empty() {
-        inputs.push(format!("paths: {}", quote_toml(&format_check_path_arguments(settings, settings_folder))));
+        inputs.push(format!("paths: {}", quote_toml_string(&format_check_path_arguments(settings, settings_folder))));
     }
     inputs.push("# For remote charts and bases; off for pull requests from forks.".to_owned());
     inputs.push(if allows_downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });
@@ -59,7 +59,8 @@ pub(super) fn write_github_workflow(
 
 /// Formats the path arguments of `plimsoll check`, shell-quoted and relative to the repository root.
 pub(super) fn format_check_path_arguments(settings: &SettingsFile, settings_folder: &Path) -> String {
-    let mut paths: Vec<PathBuf> = settings.paths.iter().map(|path| normalize(&settings_folder.join(path))).collect();
+    let mut paths: Vec<PathBuf> =
+        settings.paths.iter().map(|path| normalize_path(&settings_folder.join(path))).collect();
     // `plimsoll check` searches for plimsoll.toml from its first path, so a path in that file's folder must come first.
     paths.sort_by_key(|path| !path.starts_with(settings_folder));
     if !paths.iter().any(|path| path.starts_with(settings_folder)) {

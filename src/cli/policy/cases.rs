@@ -19,7 +19,7 @@ use crate::cli::args::text_file;
 use crate::cli::failure::CliError;
 use crate::engine::{Outcome, simulate_admission};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, Snapshot};
-use crate::manifests::{self, Document, Manifests};
+use crate::manifests::{self, ManifestDocument, Manifests};
 use crate::policy::{Labels, Policies, Typed};
 use crate::report::CaseResult;
 use crate::rules::Ruleset;
@@ -157,7 +157,7 @@ impl PolicyTestCase {
     /// Returns the labels of each Namespace in the test case, since a policy may match on these labels.
     fn collect_namespace_labels(&self) -> BTreeMap<String, Labels> {
         let all = self.objects.iter().chain(&self.before);
-        all.filter_map(|object| manifests::namespace_labels(object)).collect()
+        all.filter_map(|object| manifests::read_namespace_name_and_labels(object)).collect()
     }
 
     fn simulate_admission_of(&self, policies: &Policies, object: &Arc<Value>) -> Outcome {
@@ -207,10 +207,10 @@ fn read_expect_file(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, 
 }
 
 fn read_manifest_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, CliError> {
-    let manifests = Manifests::read(paths);
+    let manifests = Manifests::read_keeping_all_objects(paths);
     match manifests.diagnostics.first().or(manifests.skipped.first()) {
         Some(diagnostic) => Err(CliError::Usage(diagnostic.to_string())),
-        None => Ok(manifests.documents.into_iter().map(Document::into_value).collect()),
+        None => Ok(manifests.documents.into_iter().map(ManifestDocument::into_object).collect()),
     }
 }
 

@@ -16,8 +16,8 @@ use crate::cli::args::manifests::ManifestArgs;
 use crate::cli::failure::CliError;
 use crate::cli::output::print_report;
 use crate::engine::OwnerRelation;
-use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
-use crate::manifests::{ManifestSet, find_labels_to_give};
+use crate::impact::{NO_POLICY, NamedPolicies, PolicyImpact, ReadScope, UnderBothPolicies};
+use crate::manifests::{ManifestSet, report_namespace_labels_missing_for_workloads};
 use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, Policies};
 use crate::report::Format;
 
@@ -89,10 +89,10 @@ impl ImpactCommand {
         let new = new.load_policies(&defaults)?;
         let old = old.unwrap_or_else(|| PolicySource::Profile(defaults.profile.clone())).load_policies(&defaults)?;
         let manifests = ManifestArgs::new(self.paths, self.namespace).read_manifests()?;
-        print_impact(self.output, Change { old, new }, &manifests, None)?;
-        Ok(match manifests.objects {
+        print_impact(self.output, UnderBothPolicies { old, new }, &manifests, None)?;
+        Ok(match manifests.object_count {
             0 => ExitCode::from(EXIT_NO_OBJECTS),
-            _ if manifests.absent => ExitCode::from(EXIT_INCOMPLETE),
+            _ if manifests.has_missing_path => ExitCode::from(EXIT_INCOMPLETE),
             _ => ExitCode::SUCCESS,
         })
     }
@@ -114,7 +114,7 @@ impl ImpactCommand {
         let new = NamedPolicies { policies: new.policies.map(|new| new.with_exceptions_of(&present)), ..new };
         let old =
             old.unwrap_or(NamedPolicies { name: "the policies of the cluster".to_owned(), policies: Some(present) });
-        print_impact(self.output, Change { old, new }, &set, Some(ReadScope { namespace }))?;
+        print_impact(self.output, UnderBothPolicies { old, new }, &set, Some(ReadScope { namespace }))?;
         Ok(if unread.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_INCOMPLETE) })
     }
 }
@@ -122,21 +122,26 @@ impl ImpactCommand {
 /// Prints how the old and the new policies differ in their effect on the workloads in `objects`.
 fn print_impact(
     format: Format,
-    policies: Change<NamedPolicies>,
+    policies: UnderBothPolicies<NamedPolicies>,
     objects: &ManifestSet,
     scope: Option<ReadScope>,
 ) -> Result<(), CliError> {
-    let Change { old, new } = policies;
-    let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
+    let UnderBothPolicies { old, new } = policies;
+    let policies = UnderBothPolicies {
+        old: old.with_namespace_labels_from(objects),
+        new: new.with_namespace_labels_from(objects),
+    };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
-    let mut workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
-    workloads.retain(|workload| workload.standing == OwnerRelation::NoOwner && workload.is_first());
+    let mut workloads =
+        objects.redis_workloads_with_image_aliases(both.find(|policies| policies.image_aliases().is_some()));
+    workloads
+        .retain(|workload| workload.owner_relation == OwnerRelation::NoOwner && workload.is_plain_or_first_component());
     for named in [&policies.old, &policies.new] {
         if let Some(policies) = &named.policies {
-            print_diagnostics(&find_labels_to_give(policies, &workloads));
+            print_diagnostics(&report_namespace_labels_missing_for_workloads(policies, &workloads));
         }
     }
-    print_report(format, &Impact { scope, ..Impact::measure(&policies, &workloads, objects) })
+    print_report(format, &PolicyImpact { scope, ..PolicyImpact::compare_policies(&policies, &workloads, objects) })
 }
 
 /// The source of the old or the new policy. The policy is loaded later, once the installation's settings are known.

@@ -18,7 +18,7 @@ use crate::rules::ruleset::{
     Ruleset, should_run_whole_try_demo_under_ruleset, should_shorten_webhook_messages,
     should_try_demo_use_bounded_profile,
 };
-use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
+use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
 /// An operator's custom resource, which the first step of the demo applies after the release.
@@ -42,8 +42,8 @@ pub(crate) async fn run_demo(trial: &mut Trial, policies: Policies, policies_nam
     let profile = if should_try_demo_use_bounded_profile(ruleset) { "bounded" } else { "production" };
     let stricter = Policies::load_profile_with_ruleset(profile, ruleset)
         .map_err(|_| SandboxError::NotLoaded("the second profile"))?;
-    let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
-    trial.add(TrialEvent::WebhookStarted(cluster.address()));
+    let mut cluster = SimulatedCluster::start(policies, BTreeMap::new()).await?;
+    trial.add(TrialEvent::WebhookStarted(cluster.webhook_url()));
     trial.add(TrialEvent::Stage(TrialStage::Release(policies_name.to_owned())));
     let first = apply_objects_to_cluster(&mut cluster, &mut tally, &release).await?;
     let resources =
@@ -66,7 +66,7 @@ pub(crate) async fn run_demo(trial: &mut Trial, policies: Policies, policies_nam
     }
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
-    let mut cluster = Cluster::start(stricter.clone(), BTreeMap::new()).await?;
+    let mut cluster = SimulatedCluster::start(stricter.clone(), BTreeMap::new()).await?;
     let second = apply_objects_to_cluster(&mut cluster, &mut tally, &release).await?;
     add_results_without_repeats(trial, &second, &first, is_brief);
 
@@ -91,7 +91,7 @@ async fn fix_and_apply_demo_release(
             trial.object(describe_manual_edit(&ObjectRef::of(after), change));
         }
     }
-    let mut cluster = Cluster::start(stricter_policies, BTreeMap::new()).await?;
+    let mut cluster = SimulatedCluster::start(stricter_policies, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_objects_to_cluster(&mut cluster, tally, &fixed).await?;
@@ -103,7 +103,7 @@ async fn fix_and_apply_demo_release(
 /// Returns the output entry that shows a user's manual edit of an object.
 fn describe_manual_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     TriedObject {
-        name: helm_order::kubectl_name(object),
+        name: helm_order::format_kubectl_object_name(object),
         result: ApplyResult::Edited,
         notes: Vec::new(),
         warnings: Vec::new(),
@@ -153,8 +153,8 @@ fn add_results_without_repeats(
 fn parse_objects_in_install_order(yaml: &str) -> Vec<Value> {
     let manifests = Manifests::parse(FILE, yaml);
     let mut objects: Vec<Value> =
-        manifests.documents.into_iter().map(|document| Arc::unwrap_or_clone(document.into_value())).collect();
-    objects.sort_by_key(|object| helm_order::rank(&ObjectRef::of(object).kind));
+        manifests.documents.into_iter().map(|document| Arc::unwrap_or_clone(document.into_object())).collect();
+    objects.sort_by_key(|object| helm_order::helm_install_rank(&ObjectRef::of(object).kind));
     objects
 }
 
@@ -176,16 +176,16 @@ fn fix_demo_release(release: &[Value], is_bounded_profile: bool) -> Vec<Value> {
 }
 
 async fn apply_objects_to_cluster(
-    cluster: &mut Cluster,
+    cluster: &mut SimulatedCluster,
     tally: &mut ReviewCounter,
     objects: &[Value],
 ) -> Result<Vec<AppliedObject>, SandboxError> {
     let mut results = Vec::new();
     for object in objects {
-        if cluster.asks_about(&ObjectRef::of(object)) {
+        if cluster.has_webhook_for_kind_of(&ObjectRef::of(object)) {
             results.push(tally.apply_and_count_reviews(cluster, object).await?);
         } else {
-            cluster.keep(object.clone());
+            cluster.store_without_admission(object.clone());
         }
     }
     Ok(results)

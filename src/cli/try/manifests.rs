@@ -9,10 +9,10 @@ use super::rendered::ManifestGroup;
 use super::tally::ReviewCounter;
 use super::verdict;
 use crate::kubernetes::{ObjectRef, Snapshot};
-use crate::manifests::{self, Document, ManifestSet};
+use crate::manifests::{self, ManifestDocument, ManifestSet};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
-use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
+use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster, helm_order};
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
@@ -34,7 +34,9 @@ pub(super) async fn apply_manifests_to_sandbox(
         for diagnostic in manifests.take_notes().into_iter().chain(find_api_server_rejections(&manifests.documents)) {
             trial.add(TrialEvent::Problem(diagnostic));
         }
-        for diagnostic in manifests.diagnostics.into_iter().chain(manifests::name_unjudged(&manifests.unjudged)) {
+        for diagnostic in
+            manifests.diagnostics.into_iter().chain(manifests::describe_unjudged_objects(&manifests.unjudged))
+        {
             trial.add(TrialEvent::Problem(diagnostic));
         }
         sorted.push((source, list_objects_in_install_order(manifests.documents)));
@@ -45,7 +47,8 @@ pub(super) async fn apply_manifests_to_sandbox(
         return Ok(false);
     }
     let objects = sorted.iter().flat_map(|(_, objects)| objects);
-    let namespaces: BTreeMap<_, _> = objects.filter_map(|(_, object)| manifests::namespace_labels(object)).collect();
+    let namespaces: BTreeMap<_, _> =
+        objects.filter_map(|(_, object)| manifests::read_namespace_name_and_labels(object)).collect();
     let labelled = policies.clone().with_namespaces(namespaces.clone());
     for diagnostic in sorted.iter().flat_map(|(_, objects)| find_missing_namespace_labels(&labelled, objects)) {
         trial.add(TrialEvent::Problem(diagnostic));
@@ -55,9 +58,9 @@ pub(super) async fn apply_manifests_to_sandbox(
     // up.
     let mut unreviewed_by_kind = BTreeMap::new();
     for (index, (source, objects)) in sorted.into_iter().enumerate() {
-        let mut cluster = Cluster::start(policies.clone(), namespaces.clone()).await?;
+        let mut cluster = SimulatedCluster::start(policies.clone(), namespaces.clone()).await?;
         if index == 0 {
-            trial.add(TrialEvent::WebhookStarted(cluster.address()));
+            trial.add(TrialEvent::WebhookStarted(cluster.webhook_url()));
         }
         let about =
             source.map_or_else(|| policies_name.to_owned(), |file| format!("rendered from {file}, {policies_name}"));
@@ -65,11 +68,11 @@ pub(super) async fn apply_manifests_to_sandbox(
         let mut tried = Vec::new();
         for (file, object) in objects {
             let name = ObjectRef::of(&object);
-            if cluster.asks_about(&name) {
+            if cluster.has_webhook_for_kind_of(&name) {
                 tried.push((file, tally.apply_and_count_reviews(&mut cluster, &object).await?));
             } else {
                 *unreviewed_by_kind.entry(name.kind).or_insert(0) += 1;
-                cluster.keep(object);
+                cluster.store_without_admission(object);
             }
         }
         add_verdicts_to_trial(trial, &tried);
@@ -84,10 +87,10 @@ pub(super) async fn apply_manifests_to_sandbox(
 }
 
 /// Finds the values in workloads that a real API server would reject before it calls any webhook.
-fn find_api_server_rejections(documents: &[Document]) -> Vec<Diagnostic> {
-    let set = ManifestSet::of_documents(documents.to_vec());
-    let workloads = set.workloads();
-    [manifests::find_wrong_types(&workloads), manifests::find_misplaced(&workloads)].concat()
+fn find_api_server_rejections(documents: &[ManifestDocument]) -> Vec<Diagnostic> {
+    let set = ManifestSet::from_documents(documents.to_vec());
+    let workloads = set.redis_workloads();
+    [manifests::report_non_string_values(&workloads), manifests::find_misplaced_resource_fields(&workloads)].concat()
 }
 
 /// Returns diagnostics for namespaces whose labels the policies need but the manifests don't provide.
@@ -98,21 +101,21 @@ fn find_missing_namespace_labels(policies: &Policies, objects: &[(Arc<str>, Valu
         workloads.extend(Workload::read(object, &empty_inventory).map(|workload| (file, workload, object)));
     }
     let read_from = workloads.iter().map(|(file, workload, object)| (*file, workload, *object));
-    manifests::find_missing_labels(policies, read_from)
+    manifests::report_missing_namespace_labels(policies, read_from)
 }
 
 /// Returns the Kubernetes objects among the documents, each with its file, in Helm's install order.
-fn list_objects_in_install_order(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
+fn list_objects_in_install_order(documents: Vec<ManifestDocument>) -> Vec<(Arc<str>, Value)> {
     let mut objects = Vec::new();
     for document in documents {
-        if is_kubernetes_object(document.value()) {
+        if is_kubernetes_object(document.load_object()) {
             let file = Arc::clone(&document.file);
-            let mut value = Arc::unwrap_or_clone(document.into_value());
+            let mut value = Arc::unwrap_or_clone(document.into_object());
             helm_order::set_default_namespace(&mut value);
             objects.push((file, value));
         }
     }
-    objects.sort_by_key(|(_, object)| helm_order::rank(&ObjectRef::of(object).kind));
+    objects.sort_by_key(|(_, object)| helm_order::helm_install_rank(&ObjectRef::of(object).kind));
     objects
 }
 
@@ -126,10 +129,10 @@ fn is_kubernetes_object(value: &Value) -> bool {
 /// only counted if there are many.
 fn add_verdicts_to_trial(trial: &mut Trial, results: &[FileAndApplyResult]) {
     let unchanged = results.iter().filter(|(_, applied)| verdict::is_admitted_unchanged_and_silently(applied)).count();
-    let skip_reasons: Vec<&str> = results.iter().filter_map(|(_, applied)| applied.kept_away.as_deref()).collect();
+    let skip_reasons: Vec<&str> = results.iter().filter_map(|(_, applied)| applied.skip_reason.as_deref()).collect();
     for (file, applied) in results {
         let is_counted = (unchanged > MAX_LISTED_OBJECTS && verdict::is_admitted_unchanged_and_silently(applied))
-            || (skip_reasons.len() > MAX_LISTED_OBJECTS && applied.kept_away.is_some());
+            || (skip_reasons.len() > MAX_LISTED_OBJECTS && applied.skip_reason.is_some());
         if !is_counted {
             trial.object(verdict::describe_applied_object(file, applied));
         }
@@ -150,7 +153,7 @@ fn count_admission_results(results: &[FileAndApplyResult]) -> TrialCounts {
     let mut counts = TrialCounts::default();
     for (_, applied) in results {
         let is_refused = applied.refusal.is_some();
-        counts.reviewed += usize::from(applied.kept_away.is_none());
+        counts.reviewed += usize::from(applied.skip_reason.is_none());
         counts.changed += usize::from(!is_refused && applied.received != applied.patched);
         counts.warned += usize::from(!applied.warnings.is_empty());
         counts.refused += usize::from(is_refused);

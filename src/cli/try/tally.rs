@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::report::{TrialEvent, TrialInput};
-use crate::sandbox::{AppliedObject, Cluster, SandboxError};
+use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster};
 
 /// The number and the total duration of the admission reviews sent so far.
 #[derive(Default)]
@@ -18,13 +18,13 @@ impl ReviewCounter {
     /// Applies an object to the simulated cluster, and adds the number and duration of its reviews to the totals.
     pub(crate) async fn apply_and_count_reviews(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut SimulatedCluster,
         object: &Value,
     ) -> Result<AppliedObject, SandboxError> {
-        let (duration_before, reviews_before) = (cluster.took(), cluster.reviews());
-        let applied = cluster.apply(object).await?;
-        self.duration += cluster.took().saturating_sub(duration_before);
-        self.reviews += cluster.reviews() - reviews_before;
+        let (duration_before, reviews_before) = (cluster.total_review_time(), cluster.review_count());
+        let applied = cluster.apply_through_webhooks(object).await?;
+        self.duration += cluster.total_review_time().saturating_sub(duration_before);
+        self.reviews += cluster.review_count() - reviews_before;
         Ok(applied)
     }
 

@@ -6,7 +6,7 @@ use crate::sandbox::{AppliedObject, helm_order};
 
 /// Returns true if the webhook admitted the object without a change, a warning or a note.
 pub(crate) fn is_admitted_unchanged_and_silently(applied: &AppliedObject) -> bool {
-    let is_silent = applied.warnings.is_empty() && applied.notes.is_empty() && applied.kept_away.is_none();
+    let is_silent = applied.warnings.is_empty() && applied.notes.is_empty() && applied.skip_reason.is_none();
     is_silent && applied.refusal.is_none() && applied.received == applied.patched
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn describe_without_repeats(
 /// Returns the output for an applied object with only its name, its result and its notes on what could not be reviewed.
 fn describe_result_without_details(applied: &AppliedObject) -> TriedObject {
     TriedObject {
-        name: helm_order::kubectl_name(&applied.object),
+        name: helm_order::format_kubectl_object_name(&applied.object),
         result: classify_apply_result(applied),
         notes: applied.notes.clone(),
         warnings: Vec::new(),
@@ -73,7 +73,7 @@ fn describe_result_without_details(applied: &AppliedObject) -> TriedObject {
 }
 
 fn classify_apply_result(applied: &AppliedObject) -> ApplyResult {
-    if let Some(reason) = &applied.kept_away {
+    if let Some(reason) = &applied.skip_reason {
         return ApplyResult::KeptAway(reason.clone());
     }
     if applied.refusal.is_some() {

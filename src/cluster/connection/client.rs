@@ -87,7 +87,8 @@ impl ApiServerEndpoint {
         // In a Pod, kube reloads the CA file when it is rotated, so kube's own verifier is kept.
         let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
         if is_verified_here && let Some(authorities) = self.config.root_cert.clone() {
-            let verifier = trust::Verifier::new(authorities.into_iter().map(CertificateDer::from).collect());
+            let verifier =
+                trust::CaCertificateVerifier::new(authorities.into_iter().map(CertificateDer::from).collect());
             let verifier = verifier.map_err(|error| ClientSetupError::Other(error.to_string()))?;
             tls.dangerous().set_certificate_verifier(Arc::new(verifier));
         }
@@ -129,7 +130,7 @@ fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxE
 
 /// Replaces authentication errors that would quote a secret, and TLS errors that a user could not act on.
 fn reword_tls_and_auth_errors(error: BoxError) -> BoxError {
-    if let Some(advice) = trust::tls_cause(&*error).and_then(trust::explain) {
+    if let Some(advice) = trust::find_tls_error(&*error).and_then(trust::explain_certificate_error) {
         return advice.into();
     }
     match error.downcast_ref::<AuthError>() {

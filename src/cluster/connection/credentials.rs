@@ -94,7 +94,7 @@ fn parse_client_certificate(
     certificate: &[u8],
     key: &[u8],
 ) -> Result<Arc<CertifiedKey>, ClientSetupError> {
-    trust::identity(certificate, key).map_err(|_| ClientSetupError::Identity(origin))
+    trust::load_client_identity(certificate, key).map_err(|_| ClientSetupError::Identity(origin))
 }
 
 /// The output of a credential plugin.

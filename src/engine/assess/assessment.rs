@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::withhold_reason::{FieldBlocker, WithholdReason};
-use crate::operators::Field;
+use crate::operators::ResourceField;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, ProposedFix, Violation, Withheld};
@@ -33,7 +33,7 @@ pub(crate) struct Assessment<'p> {
 /// A value that a fix writes to a field of an operator's resource.
 #[derive(Debug, Clone)]
 pub(crate) struct FieldWrite {
-    pub(crate) field: Field,
+    pub(crate) field: ResourceField,
     pub(crate) value: Value,
     pub(crate) derived: Option<Derived>,
 }
@@ -163,7 +163,7 @@ impl<'p> Assessment<'p> {
         rules::entry(&self.violation.rule)?.info.reported_with
     }
 
-    pub(crate) fn fix_writes_operator_field(&self, field: &Field) -> bool {
+    pub(crate) fn fix_writes_operator_field(&self, field: &ResourceField) -> bool {
         self.field_writes.iter().any(|write| write.field == *field)
     }
 

@@ -93,7 +93,7 @@ impl<'p> Assessor<'p, '_> {
             None => Scene::new(context, &component_model.model, object, self.surroundings.inventory)
                 .with_rendering_facts(self.rendering),
             Some(component) => {
-                with_generated = component.inventory(self.surroundings.inventory);
+                with_generated = component.inventory_with_generated_objects(self.surroundings.inventory);
                 Scene::new(context, &component_model.model, object, &with_generated).with_operator_component(component)
             }
         };

@@ -130,7 +130,7 @@ fn apply_edits_to_copy(
     if let Some(component) = component_model.component() {
         let mut component = component.clone();
         component.object = Arc::clone(&object);
-        let model = component.read(surroundings)?;
+        let model = component.read_workload_model(surroundings)?;
         return Some((object, ComponentModel::from_component(component, model, Vec::new())));
     }
     let mut model = Arc::unwrap_or_clone(surroundings.read_workload(&object)?);

@@ -37,7 +37,7 @@ impl Assessor<'_, '_> {
                 find_purpose(self.policies, policy, &Scene::new(context, &component_model.model, resource, inventory))
             }
             Some(component) => {
-                let inventory = component.inventory(inventory);
+                let inventory = component.inventory_with_generated_objects(inventory);
                 find_purpose(
                     self.policies,
                     policy,
@@ -68,7 +68,9 @@ impl Assessor<'_, '_> {
         if assessment.is_fix_allowed_by_policy(self.policies) {
             assessment.violation.purpose_source = Some(purpose.source);
         }
-        if !find_evicting_maxmemory_policy(server).is_some_and(|policy| purpose.ships(&policy.value)) {
+        if !find_evicting_maxmemory_policy(server)
+            .is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value))
+        {
             assessment.violation.remarks.push(ViolationRemark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
         }
         assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
@@ -85,7 +87,7 @@ impl Assessor<'_, '_> {
 /// Returns true if a maxmemory would make a queue or store begin to evict keys.
 pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
     ruleset::should_infer_and_respect_server_purpose(policy.ruleset)
-        && purpose.keeps_keys()
+        && purpose.is_queue_or_store()
         && has_no_maxmemory(server)
         && find_evicting_maxmemory_policy(server).is_some()
 }
@@ -148,7 +150,7 @@ pub(super) fn drop_inapplicable_cache_only_findings(
     policy: &Policy,
     purpose: Option<&KnownPurpose>,
 ) {
-    if purpose.is_some_and(KnownPurpose::may_lose_keys) {
+    if purpose.is_some_and(KnownPurpose::is_known_to_tolerate_eviction) {
         // Cache-only rules are enabled only for their fixes, so their findings without a safe fix are dropped.
         assessments.retain(|assessment| !is_cache_only_rule(policy, assessment) || assessment.has_safe_fix());
     } else {
@@ -168,7 +170,8 @@ pub(super) fn drop_findings_waived_by_purpose(
     policy: &Policy,
     purpose: &KnownPurpose,
 ) {
-    let is_cache = purpose.may_lose_keys() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
+    let is_cache =
+        purpose.is_known_to_tolerate_eviction() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
     let lifts_denials = ruleset::should_exempt_caches_from_data_loss_denials(policy.ruleset);
     let has_denial_from_purpose = assessments
         .iter()

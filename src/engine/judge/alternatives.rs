@@ -10,7 +10,7 @@ use crate::engine::operator::messages::find_field_enabling_missing_feature;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::Inventory;
-use crate::operators::{Field, Switch};
+use crate::operators::{FeatureSwitch, ResourceField};
 use crate::patch::resource::with_fields_written;
 use crate::policy::DeliveryMode;
 use crate::purpose::{KnownPurpose, PURPOSE};
@@ -39,7 +39,7 @@ pub(crate) struct Alternative {
     pub(crate) description: String,
     pub(crate) edits: Vec<Edit>,
     /// The fields of an operator's resource that the alternative sets, with their values.
-    pub(crate) fields: Vec<(Field, Value)>,
+    pub(crate) fields: Vec<(ResourceField, Value)>,
     /// The Helm values to set for a known chart. If there are any, `edits` and `fields` are empty.
     pub(crate) values: Vec<ValueEdit>,
     pub(crate) costs: Vec<FixSideEffect>,
@@ -166,7 +166,8 @@ pub(super) fn format_advice_to_declare_purpose(
     server.config.as_ref()?.maxmemory_policy.value()?;
     let Some(purpose) = find_purpose() else { return Some(format!("first declare its purpose with `{PURPOSE}`")) };
     let others = format_clause_on_clients_sharing_server(&purpose.other_clients);
-    let question = format!("the purpose of {} is a guess{others}. If it is right, declare", purpose.name_server());
+    let question =
+        format!("the purpose of {} is a guess{others}. If it is right, declare", purpose.describe_server_for_message());
     (!purpose.is_declared()).then(|| format!("{question} `{PURPOSE}: {}`", purpose.value))
 }
 
@@ -182,7 +183,7 @@ fn format_clause_on_clients_sharing_server(client_names: &[String]) -> String {
     format!(", and {users} it too, perhaps as a cache")
 }
 
-fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(Field, Value)> {
+fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(ResourceField, Value)> {
     assessment.field_writes.iter().map(|write| (write.field.clone(), write.value.clone())).collect()
 }
 
@@ -295,7 +296,7 @@ fn list_alternatives_as_operator_edits(
 }
 
 /// Returns the edit that turns on an operator's feature; `None` if the feature's value is not a boolean.
-fn build_edit_to_enable_operator_feature(Switch { field, value, .. }: &Switch) -> Option<Edit> {
+fn build_edit_to_enable_operator_feature(FeatureSwitch { field, value, .. }: &FeatureSwitch) -> Option<Edit> {
     Some(Edit::Set { object: None, at: field.clone(), value: value.parse::<bool>().ok()?.into() })
 }
 
@@ -309,10 +310,18 @@ fn translate_edits_to_operator_resource(
 ) -> Option<Alternative> {
     for edit in edits {
         match (translate_edit_to_field_write(&edit, false, resource, expanded), edit) {
-            (_, Edit::Directive { value, .. }) if expanded.component.find_other_place(&value).is_some() => return None,
+            (_, Edit::Directive { value, .. })
+                if expanded.component.describe_alternative_directive_location(&value).is_some() =>
+            {
+                return None;
+            }
             (Ok(write), _) => alternative.fields.push((write.field, write.value)),
             (Err(_), Edit::Set { object: None, at, value }) => {
-                alternative.edits.push(Edit::Set { object: None, at: expanded.component.field_of(&at)?, value });
+                alternative.edits.push(Edit::Set {
+                    object: None,
+                    at: expanded.component.find_resource_field_copied_to(&at)?,
+                    value,
+                });
             }
             (Err(_), _) => return None,
         }

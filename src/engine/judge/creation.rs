@@ -99,7 +99,7 @@ impl SimulatedCreate {
         // Admission does not see replicas in another workload and so estimates a lower memory peak. The finding may
         // therefore be gone without having been fixed.
         let rests_on_followers = assessment.has_replicas_in_other_workload && violation.is_worse_because_of_replicas;
-        let rests_on_files = violation.purpose_source.is_some_and(|source| !source.is_seen_at_admission());
+        let rests_on_files = violation.purpose_source.is_some_and(|source| !source.is_visible_to_webhook());
         let is_unseen = (rests_on_followers || rests_on_files) && is_unpatched;
         if !is_fixed || is_unseen {
             return action.min(Action::Audit);

@@ -56,7 +56,7 @@ pub(crate) fn judge_component(
             if component.is_twin {
                 break;
             }
-            unused.at = component.locate(&unused.at);
+            unused.at = component.translate_place_to_resource(&unused.at);
             unused.workload = component.resource.clone();
         }
         findings.push(Judged::new(unused, Action::Audit, None).into());

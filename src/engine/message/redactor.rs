@@ -123,7 +123,9 @@ impl<'a> Redactor<'a> {
     fn redact_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
         let Some(needs) = needs else { return };
         let shown = needs.with_names(&|name| self.redact_segments_not_in_object(name));
-        *text = text.replace(&needs.reason(), &shown.reason()).replace(&needs.to_string(), &shown.to_string());
+        *text = text
+            .replace(&needs.format_reason_clause(), &shown.format_reason_clause())
+            .replace(&needs.to_string(), &shown.to_string());
         *needs = shown;
     }
 
@@ -288,7 +290,7 @@ mod tests {
         let at = Place::new(workload, Pointer::root());
         let needs = Needs::thing("the text of {} after {}").with("/secret/place.conf");
         let needs = needs.with(Needs::directive("maxmemory-policy"));
-        let message = format!("cannot determine maxmemory-policy: {}", needs.reason());
+        let message = format!("cannot determine maxmemory-policy: {}", needs.format_reason_clause());
         let mut finding = Finding::new(identity, Severity::Info, at, message).needs(needs);
         quotes.redact_finding_and_subject(&mut finding);
         let shown = "the text of /…/… after the value that maxmemory-policy gets at startup";

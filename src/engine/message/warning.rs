@@ -5,7 +5,7 @@
 
 use super::clauses::list_problem_and_fix_clauses;
 use crate::kubernetes::ObjectRef;
-use crate::operators::operator_of;
+use crate::operators::find_operator_of_resource;
 use crate::rules::{Finding, Violation, ViolationRemark};
 
 /// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
@@ -44,7 +44,7 @@ pub(crate) fn warn_of_fixed_violation(violation: &Violation, applied: AppliedFix
     let verb = if applied.leaves_related_finding { "changed" } else { "fixed" };
     let tracked = match applied.gitops {
         // For an operator's resource, the description of the fix already names the field.
-        Some(tool) if operator_of(&violation.workload).is_some() => format!(" ({tool}: write it there)"),
+        Some(tool) if find_operator_of_resource(&violation.workload).is_some() => format!(" ({tool}: write it there)"),
         Some(tool) => format!(" ({tool}: write it at {})", violation.at.at),
         None => String::new(),
     };
@@ -136,8 +136,11 @@ pub(crate) fn format_brief_violation_warnings(
     redact(&mut finding);
     let name = object_name_or_kind(target);
     // The message on an operator's resource begins with the name of its workload.
-    let opening =
-        if operator_of(target).is_some() { finding.rule.to_string() } else { format!("{}: {name}", finding.rule) };
+    let opening = if find_operator_of_resource(target).is_some() {
+        finding.rule.to_string()
+    } else {
+        format!("{}: {name}", finding.rule)
+    };
     let mut clauses = list_problem_and_fix_clauses(&finding, target);
     for opening in [opening.as_str(), &finding.rule] {
         let packed = pack_clauses_into_warnings(opening, clauses.clone());

@@ -10,7 +10,7 @@ use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, expand_components};
 use crate::kubernetes::{ObjectRef, array_at, string_in_map};
-use crate::operators::{Operator, operator_of};
+use crate::operators::{ResourceOperator, find_operator_of_resource};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::policy::Mode;
 use crate::purpose::PURPOSE;
@@ -43,10 +43,10 @@ impl Assessor<'_, '_> {
     /// added to the template.
     pub(super) fn with_annotations_excluded_from_pods(
         &self,
-        operator: &dyn Operator,
+        operator: &dyn ResourceOperator,
         received: &Value,
     ) -> Option<Value> {
-        let at = operator.ignored_annotations()?;
+        let at = operator.pointer_to_ignored_annotations_list()?;
         let mut names = ANNOTATIONS_NEEDING_NO_RESTART.to_vec();
         names.retain(|name| read_annotation_if_copied_to_pods(operator, received, name).is_some());
         if names.is_empty() {
@@ -69,8 +69,14 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the ignore list of `resource` has one of Plimsoll's annotations that the stored list lacks. That
     /// change increments `metadata.generation`.
-    pub(super) fn newly_excludes_annotation_from_pods(&self, operator: &dyn Operator, resource: &Value) -> bool {
-        let Some((stored, at)) = self.prior_object().zip(operator.ignored_annotations()) else { return false };
+    pub(super) fn newly_excludes_annotation_from_pods(
+        &self,
+        operator: &dyn ResourceOperator,
+        resource: &Value,
+    ) -> bool {
+        let Some((stored, at)) = self.prior_object().zip(operator.pointer_to_ignored_annotations_list()) else {
+            return false;
+        };
         let lists = |object: &Value, name: &str| array_at(object, at).iter().any(|listed| listed == name);
         ANNOTATIONS_NEEDING_NO_RESTART.into_iter().any(|name| lists(resource, name) && !lists(stored, name))
     }
@@ -79,7 +85,7 @@ impl Assessor<'_, '_> {
     /// resource or, on a create, of the orphaned workloads that the new resource takes over.
     fn is_annotation_in_pod_template(
         &self,
-        operator: &dyn Operator,
+        operator: &dyn ResourceOperator,
         components: &[ComponentModel],
         annotation_key: &str,
     ) -> bool {
@@ -96,7 +102,7 @@ impl Assessor<'_, '_> {
     pub(crate) fn warn_of_restart_by_copied_annotations(&self, resource: &Value) -> Option<String> {
         let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_some())?);
         let object = ObjectRef::of(resource);
-        let operator = operator_of(&object)?;
+        let operator = find_operator_of_resource(&object)?;
         let mut changed = Vec::from(ANNOTATIONS_NEEDING_NO_RESTART);
         changed.push(OPT_OUT);
         changed.retain(|name| {

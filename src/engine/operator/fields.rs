@@ -10,7 +10,7 @@ use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource, find_components_reading_field};
 use crate::kubernetes::Pointer;
-use crate::operators::{Field, choose_field};
+use crate::operators::{ResourceField, choose_effective_or_preferred_field};
 use crate::patch;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Applicability, Edit, OutputBufferClass};
@@ -55,8 +55,9 @@ fn choose_fields_for_fix(assessment: &mut Assessment, resource: &Value, expanded
     match writes {
         Ok(writes) if fix.applicability != Applicability::Display => {
             // Overriding the operator's default does not count as replacing a value of the user's.
-            fix.replaces &=
-                writes.iter().any(|write| write.field.via().is_some() || write.field.get(resource).is_some());
+            fix.replaces &= writes.iter().any(|write| {
+                write.field.directive_collection_key().is_some() || write.field.read_effective_value(resource).is_some()
+            });
             assessment.field_writes = writes;
         }
         Err(Some(instructions)) => assessment.withhold_operator_field_writes(FieldBlocker::Other(instructions)),
@@ -76,25 +77,28 @@ pub(crate) fn translate_edit_to_field_write(
     let server_container = component.container_name();
     match edit {
         Edit::Directive { container, name, value, derived } if container == server_container => {
-            let mut fields = operator.directive_fields(resource, &component.name, name);
-            if !is_delivery_allowed && fields.iter().any(Field::is_live) {
+            let mut fields = operator.list_fields_for_directive(resource, &component.name, name);
+            if !is_delivery_allowed && fields.iter().any(ResourceField::is_live) {
                 // For a manual fix, adding one configuration line is easier than writing a whole command.
-                fields.retain(Field::is_live);
+                fields.retain(ResourceField::is_live);
             }
-            let field = choose_field(resource, &fields).ok_or(None)?;
+            let field = choose_effective_or_preferred_field(resource, &fields).ok_or(None)?;
             Ok(FieldWrite { field, value: Value::from(value.as_str()), derived: derived.clone() })
         }
         Edit::Set { object: None, at, value } if at.is_within(&Pointer::new("/metadata/annotations")) => {
-            let field = Field::annotations();
+            let field = ResourceField::for_metadata_annotations();
             let key = at.segments().last().ok_or(None)?;
-            let mut annotations = field.get(resource).unwrap_or_default();
+            let mut annotations = field.read_effective_value(resource).unwrap_or_default();
             json_patch::merge(&mut annotations, &serde_json::json!({key: value}));
             Ok(FieldWrite { field, value: annotations, derived: None })
         }
         Edit::Set { object: None, at, value } => {
             let key =
                 patch::key_of(&component.object, at).filter(|key| key.container == server_container).ok_or(None)?;
-            let field = choose_field(resource, &operator.value_fields(resource, &component.name, &key.path));
+            let field = choose_effective_or_preferred_field(
+                resource,
+                &operator.list_fields_for_container_path(resource, &component.name, &key.path),
+            );
             let field = field.ok_or_else(|| operator.explain_missing_field(&component.name, &key.path))?;
             Ok(FieldWrite { field, value: value.clone(), derived: None })
         }
@@ -110,14 +114,15 @@ fn withhold_if_users_config_blocks_directive(
     expanded: &OperatorComponent,
 ) {
     let (Some(write), Some(_)) = (assessment.field_writes.first(), assessment.missing_directive()) else { return };
-    let list = write.field.list();
-    if let Some(line) = expanded.component.refused_line().filter(|line| list.is_some_and(|list| line.is_within(&list)))
+    let list = write.field.directive_list_pointer();
+    if let Some(line) =
+        expanded.component.first_refused_config_line().filter(|line| list.is_some_and(|list| line.is_within(&list)))
     {
         assessment.withhold_operator_field_writes(FieldBlocker::RefusedLine(line.clone()));
-    } else if write.field.get(resource).is_some_and(|value| value != write.value) {
+    } else if write.field.read_effective_value(resource).is_some_and(|value| value != write.value) {
         assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
             "your own value in {} is not replaced",
-            write.field.path()
+            write.field.display_path()
         )));
     }
 }
@@ -126,9 +131,9 @@ fn withhold_if_users_config_blocks_directive(
 /// component needs the fix, because the value would override the settings of the others. A size that depends on the
 /// memory limit is also withheld if the components' limits differ, because no value fits them all.
 fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], resource: Resource) {
-    let fields: BTreeSet<Field> =
+    let fields: BTreeSet<ResourceField> =
         assessments.iter().flat_map(|assessment| &assessment.field_writes).map(|write| write.field.clone()).collect();
-    for field in fields.iter().filter(|field| field.via().is_some()) {
+    for field in fields.iter().filter(|field| field.directive_collection_key().is_some()) {
         let mut sharing: Vec<&mut Assessment> =
             assessments.iter_mut().filter(|assessment| assessment.fix_writes_operator_field(field)).collect();
         let lowest = sharing
@@ -150,11 +155,11 @@ fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], reso
                 continue;
             };
             let unshared = find_operator_component_of_finding(assessment, resource)
-                .and_then(|expanded| expanded.operator.unshared_directives());
+                .and_then(|expanded| expanded.operator.location_for_per_component_directives());
             let instead = unshared.map_or(String::new(), |place| format!(", so use {place}"));
             assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
                 "{} would set it for {} too{instead}",
-                field.path(),
+                field.display_path(),
                 other.name()
             )));
         }
@@ -168,9 +173,9 @@ fn withhold_maxmemory_above_operator_maximum(assessment: &mut Assessment, resour
     else {
         return;
     };
-    let Some(ceiling) = expanded.operator.ceiling(resource.object, &write.field) else { return };
+    let Some(ceiling) = expanded.operator.maxmemory_ceiling(resource.object, &write.field) else { return };
     if write.maxmemory_bytes() > Some(ceiling.bytes) {
-        let (most, path) = (size::format_mb_rounded_up(ceiling.bytes), write.field.path());
+        let (most, path) = (size::format_mb_rounded_up(ceiling.bytes), write.field.display_path());
         assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
             "first raise the memory request: {} {most} in {path}",
             ceiling.reason

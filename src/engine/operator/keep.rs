@@ -11,7 +11,7 @@ use crate::engine::capacity::default_limit::{OwnedMemory, denies_low_memory_requ
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource, expand_components, find_components_reading_field};
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
-use crate::operators::Field;
+use crate::operators::ResourceField;
 use crate::patch::Entry;
 use crate::patch::resource::{FieldEntries, ResourceDraft, has_users_original_value};
 use crate::policy::Mode;
@@ -28,7 +28,7 @@ pub(super) fn keep_limit_range_default_limits(
     assessor: &Assessor,
     draft: &mut ResourceDraft,
     previously_owned: &FieldEntries,
-    unset_limit_fields: &[Field],
+    unset_limit_fields: &[ResourceField],
 ) {
     if unset_limit_fields.is_empty() {
         return;
@@ -45,12 +45,12 @@ pub(super) fn keep_limit_range_default_limits(
         if is_opted_out(&draft.object) && !(is_enforced && denies_low_memory_request(policy)) {
             continue;
         }
-        let request = limit.sibling(REQUEST);
+        let request = limit.with_other_name(REQUEST);
         let (staying, returning) = (draft.field_mark.owned.get(&request), previously_owned.get(&request));
         let owned = OwnedMemory {
             limit: previously_owned.get(limit),
             request: staying.or(returning),
-            had_limit: assessor.prior_object().is_some_and(|stored| limit.get(stored).is_some()),
+            had_limit: assessor.prior_object().is_some_and(|stored| limit.read_effective_value(stored).is_some()),
             keeps_request: staying.is_some() || (returning.is_some() && !is_enforced),
         };
         let inventory = assessor.surroundings.inventory;
@@ -60,11 +60,12 @@ pub(super) fn keep_limit_range_default_limits(
             continue;
         };
         draft.write_limit_from_limit_range(limit, &value);
-        if let Some(entry) = returning.filter(|_| request.get(&draft.object).is_none()) {
+        if let Some(entry) = returning.filter(|_| request.read_effective_value(&draft.object).is_none()) {
             draft.restore_owned_value(&request, entry);
         }
         if draft.field_mark.owned.contains_key(&request)
-            && request.get(&draft.object).as_ref().and_then(parse_quantity_as_bytes) > parse_quantity_as_bytes(&value)
+            && request.read_effective_value(&draft.object).as_ref().and_then(parse_quantity_as_bytes)
+                > parse_quantity_as_bytes(&value)
         {
             draft.write_owned_value(&request, &value, None);
         }
@@ -73,13 +74,13 @@ pub(super) fn keep_limit_range_default_limits(
 
 /// Lists the memory limit fields that are unset in the draft, for the containers with an owned or `previously_owned` memory
 /// request or limit.
-pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, previously_owned: &FieldEntries) -> Vec<Field> {
+pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, previously_owned: &FieldEntries) -> Vec<ResourceField> {
     let amounts = previously_owned
         .keys()
         .chain(draft.field_mark.owned.keys())
         .filter(|field| [REQUEST, LIMIT].contains(&field.name()));
-    let limits: BTreeSet<Field> = amounts.map(|field| field.sibling(LIMIT)).collect();
-    limits.into_iter().filter(|limit| limit.get(&draft.object).is_none()).collect()
+    let limits: BTreeSet<ResourceField> = amounts.map(|field| field.with_other_name(LIMIT)).collect();
+    limits.into_iter().filter(|limit| limit.read_effective_value(&draft.object).is_none()).collect()
 }
 
 /// Restores the previously owned values in `previously_owned` that are still needed. `unfixed` lists the findings that remain
@@ -121,11 +122,16 @@ fn restore_directive_if_needed(
     assessor: &Assessor,
     draft: &mut ResourceDraft,
     components: &[ComponentModel],
-    (field, entry): (&Field, &Entry),
+    (field, entry): (&ResourceField, &Entry),
     unfixed: &[Assessment],
 ) {
     // A fix has already written this directive to a different field.
-    if draft.field_mark.owned.keys().any(|other| other.via().is_some() && other.name() == field.name()) {
+    if draft
+        .field_mark
+        .owned
+        .keys()
+        .any(|other| other.directive_collection_key().is_some() && other.name() == field.name())
+    {
         return;
     }
     let readers = find_components_reading_field(&draft.object, components, field);
@@ -138,7 +144,7 @@ fn restore_directive_if_needed(
         }
     }
     // An owned value that replaced the user's value is kept only while the user's value is unchanged.
-    let replaced = field.get(&draft.object).is_some();
+    let replaced = field.read_effective_value(&draft.object).is_some();
     if (is_set && !replaced) || !has_users_original_value(&draft.object, field, entry) {
         draft.field_mark.waiting.insert(field.clone(), entry.clone());
         return;
@@ -183,7 +189,7 @@ fn restore_directive_if_needed(
 fn is_owned_value_still_needed(
     assessor: &Assessor,
     draft: &ResourceDraft,
-    (field, readers): (&Field, &[(usize, &ComponentModel)]),
+    (field, readers): (&ResourceField, &[(usize, &ComponentModel)]),
     unfixed: &[Assessment],
 ) -> bool {
     let policies = assessor.policies;
@@ -211,7 +217,8 @@ fn read_maxmemory(component: &ComponentModel) -> Option<u64> {
 /// rejects.
 pub(super) fn keep_requests_within_limits(draft: &mut ResourceDraft) {
     for field in draft.field_mark.owned.keys().cloned().collect::<Vec<_>>() {
-        let [request, limit] = [REQUEST, LIMIT].map(|name| field.sibling(name).get(&draft.object));
+        let [request, limit] =
+            [REQUEST, LIMIT].map(|name| field.with_other_name(name).read_effective_value(&draft.object));
         let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| parse_quantity_as_bytes(limit) > Some(0))
         else {
             continue;

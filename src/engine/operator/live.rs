@@ -10,7 +10,7 @@ use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, f
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
 use crate::kubernetes::{Lookup, ObjectRef, json, quote_for_shell};
-use crate::operators::Field;
+use crate::operators::ResourceField;
 use crate::patch::resource::FieldMark;
 use crate::patch::{self, earlier_maxmemory};
 use crate::policy::Action;
@@ -48,11 +48,11 @@ impl Assessor<'_, '_> {
             Some(_) => self.choose_safe_live_maxmemory(&write, resource, assessment.policy.derivation, marked),
             None => self
                 .prior_object()
-                .filter(|old| write.field.get(old).as_ref() == Some(&write.value))
+                .filter(|old| write.field.read_effective_value(old).as_ref() == Some(&write.value))
                 .map(|_| write.clone()),
         };
-        let Some(safe_write) =
-            safe_write.filter(|safe_write| write.field.get(resource.object).as_ref() != Some(&safe_write.value))
+        let Some(safe_write) = safe_write
+            .filter(|safe_write| write.field.read_effective_value(resource.object).as_ref() != Some(&safe_write.value))
         else {
             assessment.withhold_fix_as_risky("it would reach running servers at once", false);
             return;
@@ -65,7 +65,7 @@ impl Assessor<'_, '_> {
             assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(format!(
                 "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. After the rollout, \
                  run: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
-                write.field.path(),
+                write.field.display_path(),
                 target.kind.to_lowercase(),
                 quote_for_shell(&target.namespace),
                 name = quote_for_shell(&target.name),
@@ -106,7 +106,8 @@ impl Assessor<'_, '_> {
             let Some(memory) = old.operator_generated_redis_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
-            let [before, now] = [stored, resource].map(|object| size::parse_redis_size(field.get(object)?.as_str()?));
+            let [before, now] =
+                [stored, resource].map(|object| size::parse_redis_size(field.read_effective_value(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_for_component(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
                 let ending = if FieldMark::read(resource).owned.contains_key(field) {
@@ -116,8 +117,8 @@ impl Assessor<'_, '_> {
                 };
                 return Some(format!(
                     "maxmemory {} in {} reaches the running Pods of {} at once, and their memory limit is {}; {ending}",
-                    field.get(resource)?.as_str()?,
-                    field.path(),
+                    field.read_effective_value(resource)?.as_str()?,
+                    field.display_path(),
                     old.name(),
                     memory.limit_text()?
                 ));
@@ -146,7 +147,7 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the update lowers the smallest memory limit of the components that read `field`, or sets their
     /// first limit.
-    pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &Field) -> bool {
+    pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &ResourceField) -> bool {
         let before = self.prior_object().and_then(|stored| {
             smallest_memory_limit_among_components(&find_components_reading_field(stored, self.old_components, field))
         });
@@ -286,17 +287,21 @@ impl Assessor<'_, '_> {
 
 /// Returns a write that sets maxmemory to `maxmemory_bytes` but keeps the previous memory limit in the mark's entry. A later
 /// update uses that limit to detect that the maxmemory still has to be raised.
-fn maxmemory_write_keeping_limit_in_mark(maxmemory_bytes: u64, field: &Field, marked: &FieldMark) -> FieldWrite {
+fn maxmemory_write_keeping_limit_in_mark(
+    maxmemory_bytes: u64,
+    field: &ResourceField,
+    marked: &FieldMark,
+) -> FieldWrite {
     let entry = marked.owned.get(field);
     let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
     FieldWrite { field: field.clone(), value: size::format_redis_size(maxmemory_bytes).into(), derived }
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
-fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Resource) -> Option<Field> {
+fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Resource) -> Option<ResourceField> {
     let name = rules::entry(&assessment.violation.rule)?.info.follows_limit?;
     let fields = resource.components.get(assessment.component_index)?.directive_fields(resource.object, name);
-    fields.into_iter().find(|field| field.is_live() && field.get(resource.object).is_some())
+    fields.into_iter().find(|field| field.is_live() && field.read_effective_value(resource.object).is_some())
 }
 
 fn smallest_memory_limit_among_components(readers: &[(usize, &ComponentModel)]) -> Option<u64> {
@@ -307,7 +312,7 @@ fn smallest_memory_limit_among_components(readers: &[(usize, &ComponentModel)]) 
 pub(super) fn derive_maxmemory_for_smallest_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
-    field: &Field,
+    field: &ResourceField,
 ) -> Option<FieldWrite> {
     derive_maxmemory_per_component(readers, derivation, field)?.into_iter().min_by_key(FieldWrite::maxmemory_bytes)
 }
@@ -317,7 +322,7 @@ pub(super) fn derive_maxmemory_for_smallest_component(
 pub(super) fn derive_maxmemory_for_largest_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
-    field: &Field,
+    field: &ResourceField,
 ) -> Option<FieldWrite> {
     derive_maxmemory_per_component(readers, derivation, field)?.into_iter().max_by_key(FieldWrite::maxmemory_bytes)
 }
@@ -325,7 +330,7 @@ pub(super) fn derive_maxmemory_for_largest_component(
 fn derive_maxmemory_per_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
-    field: &Field,
+    field: &ResourceField,
 ) -> Option<Vec<FieldWrite>> {
     let mut writes = Vec::new();
     for (_, component) in readers {

@@ -8,7 +8,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::{Place, Pointer, scalar_to_string};
-use crate::operators::{Component, Switch, field_name};
+use crate::operators::{Component, FeatureSwitch, format_field_path};
 use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
@@ -61,7 +61,7 @@ impl Assessor<'_, '_> {
             return None;
         }
         let field = &write.field;
-        let path = field.path();
+        let path = field.display_path();
         let description = match (&write.value, assessment.missing_directive()) {
             (Value::String(value), Some(name)) => {
                 // The value for the field may differ from the value proposed for the component, so the explanation is
@@ -72,19 +72,19 @@ impl Assessor<'_, '_> {
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
-            _ if field.via().is_some() => format!("in {path}, {}", fix.description),
+            _ if field.directive_collection_key().is_some() => format!("in {path}, {}", fix.description),
             _ => self.describe_fix_from_rule(assessment, &format!(" in {path}"), resource, component_model)?,
         };
-        if let Some(gap) = operator.gap_at_start(resource.object, field) {
+        if let Some(gap) = operator.explain_missing_maxmemory_after_restart(resource.object, field) {
             let origin = &assessment.violation.at.object;
-            if origin.kind == "ConfigMap" && !component.makes(origin) {
+            if origin.kind == "ConfigMap" && !component.has_generated_object(origin) {
                 let caveat =
                     format!("change it in ConfigMap {} too, which a restarted server reads first", origin.name);
                 assessment.violation.remarks.push(ViolationRemark::Caveat(caveat));
             }
             assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
-        if let Some(condition) = operator.condition(resource.object, field) {
+        if let Some(condition) = operator.describe_when_field_takes_effect(resource.object, field) {
             assessment.violation.remarks.push(ViolationRemark::Condition { field: path, condition });
         }
         Some(description)
@@ -102,7 +102,10 @@ impl Assessor<'_, '_> {
         let in_fields = match (&blocker, assessment.fix_edits()) {
             (Some(FieldBlocker::RefusedLine(line)), _) => {
                 assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
-                return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
+                return Some(format!(
+                    "first correct {}: it is refused, and no later line is sent",
+                    format_field_path(line)
+                ));
             }
             (Some(FieldBlocker::Other(_)), [Edit::Directive { name, value, .. }])
                 if assessment.missing_directive().is_some() =>
@@ -164,7 +167,7 @@ impl Assessor<'_, '_> {
 fn reads_users_config_map_last(component_model: &ComponentModel, component: &Component) -> bool {
     let last =
         component_model.operator_generated_redis_server().and_then(|server| server.config.as_ref()?.files.last());
-    last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
+    last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.has_generated_object(&file.object))
 }
 
 fn explain_maxmemory_derivation(
@@ -183,8 +186,10 @@ fn explain_maxmemory_derivation(
 
 /// Returns instructions that name the resource fields to set; `None` if the fix has no edits or an edit has no field.
 fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Option<String> {
-    if let Some(Switch { field, value, .. }) = find_field_enabling_missing_feature(&assessment.violation, component) {
-        return Some(format!("set {} to {value}", field_name(field)));
+    if let Some(FeatureSwitch { field, value, .. }) =
+        find_field_enabling_missing_feature(&assessment.violation, component)
+    {
+        return Some(format!("set {} to {value}", format_field_path(field)));
     }
     let mut steps = Vec::new();
     for edit in assessment.fix_edits() {
@@ -195,12 +200,14 @@ fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Optio
 
 fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
     match edit {
-        Edit::Set { object: None, at, value } if !value.is_object() && !value.is_array() => {
-            Some(format!("set {} to {}", field_name(&component.field_of(at)?), scalar_to_string(value)))
-        }
+        Edit::Set { object: None, at, value } if !value.is_object() && !value.is_array() => Some(format!(
+            "set {} to {}",
+            format_field_path(&component.find_resource_field_copied_to(at)?),
+            scalar_to_string(value)
+        )),
         Edit::Set { .. } => None,
         Edit::Directive { name, value, .. } => {
-            Some(format!("set `{name} {value}` in {}", field_name(component.directives.as_ref()?)))
+            Some(format!("set `{name} {value}` in {}", format_field_path(component.directives.as_ref()?)))
         }
     }
 }
@@ -210,11 +217,11 @@ fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place
     if let Some(switch) = find_field_enabling_missing_feature(finding, component) {
         return in_resource(&switch.field);
     }
-    let place = component.locate(&finding.at);
+    let place = component.translate_place_to_resource(&finding.at);
     let adds_directive = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
         || finding.fix.iter().flat_map(|fix| &fix.edits).any(|edit| matches!(edit, Edit::Directive { .. }));
     match &component.directives {
-        Some(field) if adds_directive && component.is_home(&place) => in_resource(field),
+        Some(field) if adds_directive && component.is_source_block_in_resource(&place) => in_resource(field),
         _ => place,
     }
 }
@@ -224,7 +231,7 @@ fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place
 pub(crate) fn find_field_enabling_missing_feature<'c>(
     finding: &Finding,
     component: &'c Component,
-) -> Option<&'c Switch> {
+) -> Option<&'c FeatureSwitch> {
     let feature = rules::entry(&finding.rule)?.traits.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
@@ -237,7 +244,7 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
     }
     finding.at = locate_finding_in_resource(finding, component);
     for related in &mut finding.related {
-        related.place = component.locate(&related.place);
+        related.place = component.translate_place_to_resource(&related.place);
     }
     // Several places in a component may map to the same resource field, so duplicates of the main place are dropped.
     let Finding { related, at, .. } = &mut **finding;
@@ -246,10 +253,13 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
         0 => component.name.clone(),
         more => format!("{} and {more} more", component.name),
     };
-    if should_name_field_in_message && finding.at.object == component.resource && !component.is_home(&finding.at) {
-        name = format!("{name}, {}", field_name(&finding.at.at));
+    if should_name_field_in_message
+        && finding.at.object == component.resource
+        && !component.is_source_block_in_resource(&finding.at)
+    {
+        name = format!("{name}, {}", format_field_path(&finding.at.at));
     }
     finding.prefix_message_with_component(name, component.container_name());
-    finding.subject = component.subject(&finding.subject);
+    finding.subject = component.prefix_subject_with_component_name(&finding.subject);
     finding.workload = component.resource.clone();
 }

@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Snapshot, json};
-use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
+use crate::operators::{
+    CONTAINER, Component, ResourceField, ResourceOperator, are_semantically_equal, expand_into_components,
+    find_operator_of_resource,
+};
 use crate::patch::ownership::MarkedObject;
 use crate::patch::ownership::report::min_memory_limit_of_components_using;
 use crate::patch::resource::{FieldMark, ResourceDraft, has_marked_value, has_users_original_value};
@@ -28,13 +31,17 @@ pub(crate) struct PreservedResource {
     /// The names of the components that are new, or that the user's change restarts.
     pub(crate) restarting_components: BTreeSet<String>,
     /// The fields that the operator applies to running servers, and that the rules recompute even if no Pod restarts.
-    live_fields_to_recompute: Vec<Field>,
+    live_fields_to_recompute: Vec<ResourceField>,
     /// The names of all components of the resource.
     component_names: Vec<String>,
 }
 
 impl PreservedResource {
-    pub(crate) fn new(operator: &'static dyn Operator, stored: Option<MarkedObject>, received: MarkedObject) -> Self {
+    pub(crate) fn new(
+        operator: &'static dyn ResourceOperator,
+        stored: Option<MarkedObject>,
+        received: MarkedObject,
+    ) -> Self {
         let mut before = FieldMark::from_marked_object(stored.unwrap_or(received));
         let (stored, received) = (stored.map(|stored| stored.object), received.object);
         if stored.is_none() {
@@ -46,7 +53,7 @@ impl PreservedResource {
         let names: Vec<String> =
             expand_components_without_lookups(&without_owned).into_iter().map(|template| template.name).collect();
         for (field, entry) in &before.owned {
-            let is_read = names.iter().any(|name| operator.reads(&without_owned, name, field));
+            let is_read = names.iter().any(|name| operator.is_field_used_by_component(&without_owned, name, field));
             preserve_owned_value(&mut draft, field, entry, is_read);
         }
         let rolling = match stored {
@@ -54,9 +61,9 @@ impl PreservedResource {
             Some(stored) if is_opted_out(received) && !is_opted_out(stored) => {
                 draft.restore_stored_directive_order(stored);
                 let mut rolling = find_restarted_components(operator, stored, &draft.object);
-                let readers = names
-                    .iter()
-                    .filter(|name| before.owned.keys().any(|field| operator.reads(&without_owned, name, field)));
+                let readers = names.iter().filter(|name| {
+                    before.owned.keys().any(|field| operator.is_field_used_by_component(&without_owned, name, field))
+                });
                 rolling.extend(readers.cloned());
                 rolling
             }
@@ -83,20 +90,24 @@ impl PreservedResource {
     }
 
     /// Returns true if changing `field` restarts no Pod that would otherwise keep running.
-    pub(super) fn can_change_without_extra_restart(&self, field: &Field) -> bool {
+    pub(super) fn can_change_without_extra_restart(&self, field: &ResourceField) -> bool {
         self.live_fields_to_recompute.contains(field)
             || self.component_names.iter().all(|name| {
-                self.restarting_components.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field)
+                self.restarting_components.contains(name)
+                    || !self.draft.operator.is_field_used_by_component(&self.draft.object, name, field)
             })
     }
 }
 
 /// Lists the live fields to recompute: fields from which the user removes a value that had replaced an owned value, and
 /// owned maxmemory fields that were derived from a lower memory limit than the current limit.
-fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<Field> {
+fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<ResourceField> {
     let mut reopened = Vec::new();
     for field in draft.field_mark.waiting.keys() {
-        if field.is_live() && field.get(stored).is_some() && field.get(&draft.object).is_none() {
+        if field.is_live()
+            && field.read_effective_value(stored).is_some()
+            && field.read_effective_value(&draft.object).is_none()
+        {
             reopened.push(field.clone());
         }
     }
@@ -114,11 +125,16 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<F
 
 /// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read_by_any_component` is true if any
 /// component reads `field`.
-fn preserve_owned_value(draft: &mut ResourceDraft, field: &Field, entry: &Entry, is_read_by_any_component: bool) {
+fn preserve_owned_value(
+    draft: &mut ResourceDraft,
+    field: &ResourceField,
+    entry: &Entry,
+    is_read_by_any_component: bool,
+) {
     let is_present = has_marked_value(&draft.object, field, entry);
     // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
     // keys.
-    let is_doubled = field.is_live() && entry.was.is_none() && field.values(&draft.object).len() > 1;
+    let is_doubled = field.is_live() && entry.was.is_none() && field.read_all_values(&draft.object).len() > 1;
     if is_present && is_read_by_any_component && !is_doubled {
         draft.field_mark.owned.insert(field.clone(), entry.clone());
         return;
@@ -139,17 +155,17 @@ fn preserve_owned_value(draft: &mut ResourceDraft, field: &Field, entry: &Entry,
 /// Expands `resource` into its components without any look-up, because other objects do not affect a component's image,
 /// resources or probes.
 fn expand_components_without_lookups(resource: &Value) -> Vec<Component> {
-    expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
+    expand_into_components(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
 }
 
 /// Returns true if updating a resource from `old` to `new` is certain to restart the Pods of `component`.
 pub(crate) fn restarts_component(old: &Value, new: &Value, component: &Component) -> bool {
-    operator_of(&component.resource)
+    find_operator_of_resource(&component.resource)
         .is_some_and(|operator| find_restarted_components(operator, old, new).contains(&component.name))
 }
 
 /// Returns the names of the components of `new` that `stored` lacks, or whose Pod template is certain to differ.
-fn find_restarted_components(operator: &dyn Operator, stored: &Value, new: &Value) -> BTreeSet<String> {
+fn find_restarted_components(operator: &dyn ResourceOperator, stored: &Value, new: &Value) -> BTreeSet<String> {
     let [stored, new] = [stored, new].map(|resource| {
         let mut resource = resource.clone();
         Mark::remove(&mut resource);
@@ -162,7 +178,9 @@ fn find_restarted_components(operator: &dyn Operator, stored: &Value, new: &Valu
             .iter()
             .find(|old| old.name == template.name)
             .map(|old| pod_template_fingerprint(operator, &stored, old));
-        if !before.is_some_and(|before| same_meaning(&before, &pod_template_fingerprint(operator, &new, &template))) {
+        if !before
+            .is_some_and(|before| are_semantically_equal(&before, &pod_template_fingerprint(operator, &new, &template)))
+        {
             restarted.insert(template.name);
         }
     }
@@ -170,11 +188,16 @@ fn find_restarted_components(operator: &dyn Operator, stored: &Value, new: &Valu
 }
 
 /// Returns the values that are known to go into a component's Pod template, so that two templates can be compared.
-fn pod_template_fingerprint(operator: &dyn Operator, resource: &Value, template: &Component) -> Value {
+fn pod_template_fingerprint(operator: &dyn ResourceOperator, resource: &Value, template: &Component) -> Value {
     let container = json::at(&template.object, CONTAINER).unwrap_or(&Value::Null);
     let mut probes = ["/livenessProbe", "/readinessProbe", "/startupProbe"].map(|at| json::at(container, at).cloned());
     for probe in probes.iter_mut().flatten().filter_map(Value::as_object_mut) {
         probe.retain(|name, value| !PROBE_DEFAULTS.iter().any(|(key, default)| key == name && value == default));
     }
-    json!([container["image"], container["resources"], probes, operator.template_inputs(resource, &template.name)])
+    json!([
+        container["image"],
+        container["resources"],
+        probes,
+        operator.collect_pod_template_inputs(resource, &template.name)
+    ])
 }

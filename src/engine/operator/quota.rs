@@ -14,7 +14,7 @@ use crate::engine::resource::{
 };
 use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
-use crate::operators::Field;
+use crate::operators::ResourceField;
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::ParsedMark;
@@ -47,7 +47,7 @@ impl Assessor<'_, '_> {
             .filter_map(ComponentModel::component)
             .map(|component| Arc::clone(&component.object))
             .collect();
-        let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
+        let mut refusals: BTreeMap<ResourceField, Option<String>> = BTreeMap::new();
         // If raising a shared field would make one component unschedulable, the field is not raised for any component.
         for assessment in assessments.iter().filter(|assessment| assessment.is_unschedulable()) {
             let reason = assessment.capacity_shortage_reason().map(str::to_owned);
@@ -74,7 +74,7 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns true if `field` is a memory request that makes one of the components that read it unschedulable.
-    pub(super) fn is_unschedulable_memory_request(&self, object: &Value, field: &Field) -> bool {
+    pub(super) fn is_unschedulable_memory_request(&self, object: &Value, field: &ResourceField) -> bool {
         if field.name() != MEMORY_REQUEST_PATH {
             return false;
         }
@@ -88,9 +88,10 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
-    fn find_request_or_limit_raised_by_fix(&self, assessment: &Assessment) -> Option<Field> {
+    fn find_request_or_limit_raised_by_fix(&self, assessment: &Assessment) -> Option<ResourceField> {
         let write = assessment.field_writes.first().filter(|write| write.field.name().starts_with("resources."))?;
-        let stored = self.prior_object().and_then(|stored| parse_quantity_as_bytes(&write.field.get(stored)?));
+        let stored =
+            self.prior_object().and_then(|stored| parse_quantity_as_bytes(&write.field.read_effective_value(stored)?));
         (parse_quantity_as_bytes(&write.value) > stored).then(|| write.field.clone())
     }
 

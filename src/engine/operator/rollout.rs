@@ -17,7 +17,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::Pointer;
-use crate::operators::{Field, Operator, same_meaning};
+use crate::operators::{ResourceField, ResourceOperator, are_semantically_equal};
 use crate::patch;
 use crate::patch::initial_limits::{self, InitialLimits};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MarkContent, MarkedObject};
@@ -46,7 +46,7 @@ impl<'p> FieldChanges<'p> {
     /// Computes the resource to store; `None` if the fixes do not converge.
     pub(crate) fn new(
         assessor: &Assessor<'p, '_>,
-        operator: &'static dyn Operator,
+        operator: &'static dyn ResourceOperator,
         received: MarkedObject,
     ) -> Option<Self> {
         let hidden = assessor.with_annotations_excluded_from_pods(operator, received.object);
@@ -77,7 +77,7 @@ impl<'p> FieldChanges<'p> {
         if let Some(stored) = assessor.stored {
             mark.record = patch::earlier_maxmemory::build_record_after_update(stored, &after);
         }
-        if operator.raises_generation() {
+        if operator.raises_generation_of_new_resource() {
             let is_patched = !preserved.restarting_components.is_empty()
                 || assessor.newly_excludes_annotation_from_pods(operator, received.object);
             initial_limits::write_initial_limits(
@@ -150,7 +150,7 @@ fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched
 fn only_restores_owned_value(write: &FieldWrite, before: &FieldEntries, after: &FieldEntries) -> bool {
     let Some(before) = before.get(&write.field).filter(|entry| entry.set == write.value) else { return false };
     let replaced = after.get(&write.field).and_then(|entry| entry.was.as_ref()).filter(|was| !was.is_array());
-    replaced.is_none_or(|replaced| before.was.as_ref().is_some_and(|was| same_meaning(was, replaced)))
+    replaced.is_none_or(|replaced| before.was.as_ref().is_some_and(|was| are_semantically_equal(was, replaced)))
 }
 
 /// Removes the owned values of the restarting components from the draft, and returns their entries. An owned resource
@@ -222,7 +222,7 @@ fn write_fixes_and_list_ineffective_fields<'p>(
     draft: &mut ResourceDraft,
     applicable: Vec<&Assessment<'p>>,
     applied: &mut Vec<Assessment<'p>>,
-) -> Vec<Field> {
+) -> Vec<ResourceField> {
     let mut ineffective_fields = Vec::new();
     // If a finding remains after its fix was written, the field's value does not reach the server.
     let (still_failing, applicable): (Vec<&Assessment>, Vec<&Assessment>) =
@@ -280,9 +280,9 @@ fn workload_already_has_value(workload: &Value, component: &ComponentModel, writ
     let container =
         component.operator_generated_container().and_then(|container| patch::container_at(workload, &container.name));
     let at = container.map(|at: Pointer| at.join(&write.field.container_path().replace('.', "/")));
-    at.and_then(|at| at.find(workload)).is_some_and(|value| same_meaning(value, &write.value))
+    at.and_then(|at| at.find(workload)).is_some_and(|value| are_semantically_equal(value, &write.value))
 }
 
 fn resource_already_has_value(resource: &Value, write: &FieldWrite) -> bool {
-    write.field.get(resource).as_ref() == Some(&write.value)
+    write.field.read_effective_value(resource).as_ref() == Some(&write.value)
 }

@@ -10,7 +10,7 @@ use super::sender::{Sender, read_last_applied_configuration};
 use crate::engine::verdict::Request;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::string_in_map;
-use crate::operators::{Field, operator_of};
+use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::patch::ownership::owned::read_field_at_key;
 use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark, Update};
 use crate::patch::{Entry, Mark, resource};
@@ -62,7 +62,7 @@ impl Intent {
         manifest: Option<Value>,
     ) -> Self {
         let Some(stored) = marks.stored(request) else { return Self::default() };
-        let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
+        let (received, is_resource) = (&*request.object, find_operator_of_resource(&request.target).is_some());
         let owned = resource::read_owned_entries(stored, is_resource);
         let (mut mark, received_mark) = (stored.all_mark_entries().clone(), marks.received(request).all_mark_entries());
         if owned.entries.is_empty() && mark.entries.is_empty() {
@@ -82,7 +82,8 @@ impl Intent {
         }
         let mut lowers_request = false;
         for (key, entry) in &owned.entries {
-            let field = Field::parse(&key.container, &key.path, entry.via.as_deref()).filter(|_| is_resource);
+            let field =
+                ResourceField::from_mark_entry(&key.container, &key.path, entry.via.as_deref()).filter(|_| is_resource);
             let is_written = manifests.iter().any(|manifest| match &field {
                 Some(field) => {
                     resource::has_marked_value(manifest, field, entry)
@@ -104,8 +105,10 @@ impl Intent {
                     mark.entries.insert(key.clone(), Entry { via, ..Entry::awaited() });
                 }
             } else if key.path == MEMORY_REQUEST_PATH {
-                let requested =
-                    field.map_or_else(|| read_field_at_key(received, key).cloned(), |field| field.get(received));
+                let requested = field.map_or_else(
+                    || read_field_at_key(received, key).cloned(),
+                    |field| field.read_effective_value(received),
+                );
                 let requested = requested.as_ref().and_then(parse_quantity_as_bytes);
                 let is_original = requested == entry.was.as_ref().and_then(parse_quantity_as_bytes);
                 // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, find_controller_owner};
-use crate::operators::resource_of;
+use crate::operators::find_owning_operator_resource;
 use crate::workload::{CustomOwner, Needs, Workload};
 
 /// The controller or operator that creates an object from another.
@@ -90,7 +90,7 @@ pub(crate) fn with_operator_settings_unknown<'w>(workload: &'w Workload, object:
     let mut adjusted = workload.clone();
     adjusted.leave_configuration_open(&Needs::answer("what its {} says").with(kind));
     // Some operators set a governing Service that they never create, and reach their Pods by IP address.
-    if resource_of(object).is_some() {
+    if find_owning_operator_resource(object).is_some() {
         adjusted.governing.take_if(|governing| governing.service.is_unset());
     }
     Cow::Owned(adjusted)

@@ -12,7 +12,7 @@ use crate::kubernetes::{
     Inventory, Kind, Layered, Lookup, ObjectRef, Seen, array_at, find_controller_owner,
     find_deployment_of_argo_rollout, is_exposed_outside_cluster, json, json_member,
 };
-use crate::operators::resource_of;
+use crate::operators::find_owning_operator_resource;
 use crate::rules::{Finding, may_expose_workload_externally};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
@@ -128,7 +128,7 @@ pub(crate) fn list_exposed_custom_resources(request: &Request, related: &[Relate
         return BTreeSet::new();
     }
     let exposed = related.iter().filter(|related| may_expose_workload_externally(&request.object, &related.object));
-    exposed.filter_map(|related| resource_of(&related.object)).collect()
+    exposed.filter_map(|related| find_owning_operator_resource(&related.object)).collect()
 }
 
 /// Returns true if a finding is located in a Service other than the workload's governing Service. Admission can find

@@ -21,7 +21,7 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
-use crate::operators::{Operator, operator_of, same_meaning};
+use crate::operators::{ResourceOperator, are_semantically_equal, find_operator_of_resource};
 use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
 use crate::patch::resource::FieldMark;
 use crate::policy::{FixDestination, Policies, Policy, Target};
@@ -38,7 +38,7 @@ pub(crate) struct Review<'a> {
     /// The controller or operator that created the object under review from another object.
     pub(crate) maker: Option<Maker>,
     /// The operator whose resource is under review.
-    pub(crate) operator: Option<&'static dyn Operator>,
+    pub(crate) operator: Option<&'static dyn ResourceOperator>,
     /// The components of the received object; empty if the object runs no Redis.
     pub(crate) new: Vec<ComponentModel>,
     /// The components of the prior object. The mutation of a plain workload reads them only for a rollout.
@@ -136,7 +136,7 @@ impl<'a> Review<'a> {
         cached: CachedReads<'_>,
     ) -> Self {
         let kind = RequestKind::from_request(request);
-        let operator = operator_of(&request.target);
+        let operator = find_operator_of_resource(&request.target);
         let marks = cached.marks.unwrap_or_else(|| RequestMarks::read(request));
         let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None));
         let prior = match operator {
@@ -375,7 +375,7 @@ fn is_subresource_or_finalizer_update(request: &Request) -> bool {
     let Some(stored) = &request.old else { return request.subresource.is_some() };
     let is_same = |at| {
         let [old, new] = [stored, &request.object].map(|object| json::at(object, at).unwrap_or(&Value::Null));
-        same_meaning(old, new)
+        are_semantically_equal(old, new)
     };
     request.subresource.is_some()
         || (!is_same("/metadata/finalizers")

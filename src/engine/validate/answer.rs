@@ -12,7 +12,7 @@ use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
-use crate::operators::operator_of;
+use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::ruleset::should_omit_warnings_from_denials;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
@@ -190,7 +190,7 @@ fn is_same_finding_in_another_workload(first: &Finding, second: &Finding) -> boo
 /// components.
 fn is_same_fix_in_another_component(first: &Finding, second: &Finding) -> bool {
     let (Some(first_fix), Some(second_fix)) = (&first.fix, &second.fix) else { return false };
-    operator_of(&first.workload).is_some()
+    find_operator_of_resource(&first.workload).is_some()
         && first.rule == second.rule
         && first_fix.description == second_fix.description
 }

@@ -16,7 +16,7 @@ use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
-use crate::operators::Operator;
+use crate::operators::ResourceOperator;
 use crate::patch::ownership::receipt::{has_legacy_receipt_without_uid, has_valid_receipt};
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, mark_text};
 use crate::patch::resource::{FieldMark, copies_mark_to_pod_templates, has_marked_value};
@@ -100,7 +100,7 @@ fn list_dropped_owned_values(policies: &Policies, review: &Review) -> Vec<String
 
 /// Returns the names of the owned fields that a mutation would keep, but that the operator's resource under review
 /// lacks.
-fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
+fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: &dyn ResourceOperator) -> Vec<String> {
     let (new, Some(stored)) = (review.received(), review.stored()) else { return Vec::new() };
     let (mut lacking, received_fields) =
         (FieldMark::from_marked_object(stored).owned, FieldMark::from_marked_object(new).owned);
@@ -109,7 +109,9 @@ fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: 
         && copies_mark_to_pod_templates(operator, new.object)
         && !copies_mark_to_pod_templates(operator, stored.object)
     {
-        dropped.extend(operator.ignored_annotations().and_then(|at| at.rsplit('/').next()).map(str::to_owned));
+        dropped.extend(
+            operator.pointer_to_ignored_annotations_list().and_then(|at| at.rsplit('/').next()).map(str::to_owned),
+        );
     }
     lacking.retain(|field, entry| !has_marked_value(new.object, field, entry) && !received_fields.contains_key(field));
     if !lacking.is_empty()

@@ -11,7 +11,7 @@ use crate::engine::request::review::Review;
 use crate::engine::simulate::simulate_admission;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, json};
-use crate::operators::operator_of;
+use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, SettingGroup, ruleset, setting_group_of_rule};
@@ -83,8 +83,8 @@ fn is_unsuppressed_warning(judged: &Judged) -> bool {
 /// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.
 pub(crate) fn with_pod_restart_change(object: &Value) -> Option<Value> {
     let mut object = object.clone();
-    if let Some(operator) = operator_of(&ObjectRef::of(&object)) {
-        let change = operator.restart_patch(&object, &json!({"plimsoll.example/restarted": "true"}));
+    if let Some(operator) = find_operator_of_resource(&ObjectRef::of(&object)) {
+        let change = operator.build_pod_restart_patch(&object, &json!({"plimsoll.example/restarted": "true"}));
         json_patch::merge(&mut object, &change);
         return Some(object);
     }

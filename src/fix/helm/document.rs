@@ -7,7 +7,9 @@ use serde_json::Value;
 use super::masked::MaskedText;
 use super::tree::{ValueAssignment, append_keys_to_pointer, find_non_null_value, set_value_creating_parents};
 use crate::kubernetes::{Pointer, list_differing_fields};
-use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
+use crate::yaml::{
+    ObjectEdit, Path, edit_document_allowing_aliases, format_as_block_yaml, parse_document, split_documents,
+};
 
 /// The indentation of a list's dashes in a document that was empty, and so has no style to copy.
 const DASH_INDENT: usize = 2;
@@ -15,8 +17,8 @@ const DASH_INDENT: usize = 2;
 /// Parses a text that contains one YAML document; `Value::Null` if it has only comments.
 pub(super) fn parse_single_yaml_document(text: &str) -> Option<Value> {
     let mut document = Value::Null;
-    for part in split_parts(text.as_bytes()) {
-        let read = read_part(&Arc::from(""), text.as_bytes(), part);
+    for part in split_documents(text.as_bytes()) {
+        let read = parse_document(&Arc::from(""), text.as_bytes(), part);
         for item in read.items {
             if !document.is_null() || item.path != Path::default() {
                 return None;
@@ -89,9 +91,9 @@ pub(super) fn apply_assignments_to_yaml(text: &str, at: &Pointer, assignments: &
     }
     let edited = if old.is_null() {
         let gap = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
-        format!("{text}{gap}{}\n", print_block(&new, DASH_INDENT))
+        format!("{text}{gap}{}\n", format_as_block_yaml(&new, DASH_INDENT))
     } else {
-        edit_with_aliases(text, &[Change { keys: Vec::new(), old: &old, new: &new }]).ok()?
+        edit_document_allowing_aliases(text, &[ObjectEdit { keys: Vec::new(), old: &old, new: &new }]).ok()?
     };
     let read = parse_single_yaml_document(&edited)?;
     let is_right =

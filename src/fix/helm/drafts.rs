@@ -41,7 +41,7 @@ impl<'a> SourceFileCache<'a> {
             return Some(Rc::clone(file));
         }
         let bytes = read_file(&canonical_path).ok()?;
-        let (text, _) = yaml::decode(bytes.clone()).ok()?;
+        let (text, _) = yaml::decode_file(bytes.clone()).ok()?;
         let lock = match find_reason_not_to_edit_file(name, &canonical_path, &text) {
             Some(cause) => Some(UnwritableReason::Sealed(Arc::clone(name), Rc::new(cause))),
             None => {
@@ -73,11 +73,11 @@ impl<'a> SourceFileCache<'a> {
         let mut edited = Vec::new();
         for (canonical_path, new_text) in &drafts.0 {
             let file = Rc::clone(self.read.borrow().get(canonical_path)?);
-            let (_, encoding) = yaml::decode(file.bytes.clone()).ok()?;
+            let (_, encoding) = yaml::decode_file(file.bytes.clone()).ok()?;
             edited.push(EditedFile {
                 name: Arc::clone(&file.name),
                 old_bytes: file.bytes.clone(),
-                new_bytes: yaml::encode(new_text, encoding)?,
+                new_bytes: yaml::encode_file(new_text, encoding)?,
                 old_text: file.text.clone(),
                 new_text: new_text.to_string(),
             });

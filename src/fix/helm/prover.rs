@@ -121,7 +121,7 @@ impl<'a> EditVerifier<'a> {
     pub(super) fn load_release_values(&self, release_index: usize) -> Option<&LayeredValues> {
         let (release, values) = (self.releases.list().get(release_index)?, self.values.get(release_index)?);
         Some(values.get_or_init(|| {
-            LayeredValues::from_values_sources(self.files, release, &self.releases.list_values(release))
+            LayeredValues::from_values_sources(self.files, release, &self.releases.list_values_sources(release))
         }))
     }
 
@@ -171,7 +171,7 @@ impl<'a> EditVerifier<'a> {
             if release.is_assumed {
                 release.title.clone()
             } else {
-                format!("{} of {}", release.title, release.anchor.file)
+                format!("{} of {}", release.title, release.location.file)
             }
         });
         EditRejection::HarmsOtherRelease(UnwritableReason::InOtherRelease {
@@ -193,7 +193,7 @@ impl<'a> EditVerifier<'a> {
         let mut readers = Vec::new();
         for (index, release) in self.releases.list().iter().enumerate().filter(|(index, _)| *index != target_release) {
             let Some(values) = self.load_release_values(index) else { continue };
-            let reads_file = changed.iter().any(|file| release.reads(file));
+            let reads_file = changed.iter().any(|file| release.depends_on_file(file));
             let reads_object = changed.iter().any(|file| values.reads_file(file))
                 && values.list_edited_inline_values(drafts) != values.list_edited_inline_values(&progress.drafts);
             if reads_file || reads_object {
@@ -234,7 +234,7 @@ impl<'a> EditVerifier<'a> {
                 .unwrap_or_default();
             jobs.push(ReleaseEdits { release: *index, files: &drafts.0, inline });
         }
-        self.releases.render(&jobs)
+        self.releases.render_with_edits(&jobs)
     }
 
     /// Renders releases with `drafts`, and verifies each. The error is the index of the first harmed release, with the

@@ -39,7 +39,9 @@ pub(crate) fn fix_releases(
 ) -> FixRunOutcome {
     let (mut progress, mut rendered) = (VerifiedEdits::default(), BTreeMap::new());
     for (index, release) in project.releases.list().iter().enumerate() {
-        let Some(position) = project.renderings.iter().position(|set| release.has_made(set)) else { continue };
+        let Some(position) = project.renderings.iter().position(|set| release.is_source_of_rendering(set)) else {
+            continue;
+        };
         let Some(set) = project.renderings.get_mut(position) else { continue };
         progress.releases.insert(index, Some(RenderedRelease::plan_fixes_for_rendering(set, policies, selection)));
         rendered.insert(index, position);
@@ -49,7 +51,7 @@ pub(crate) fn fix_releases(
     {
         return FixRunOutcome::default();
     }
-    project.releases.add_assumed();
+    project.releases.add_assumed_releases_of_local_charts();
     let files = SourceFileCache::new(editable_paths);
     let prover = EditVerifier::new(&project.releases, &files, policies, selection);
     let (mut made, searches) =
@@ -81,7 +83,8 @@ pub(crate) fn fix_releases(
             let position = outcome.applied.iter().rposition(is_alike).map_or(outcome.applied.len(), |last| last + 1);
             outcome.applied.insert(position, with_effect(*index, applied.clone()));
         }
-        let anchor = rendered.get(index).and_then(|position| project.renderings.get(*position)?.anchor_file());
+        let anchor =
+            rendered.get(index).and_then(|position| project.renderings.get(*position)?.rendering_source_file());
         for (applied, danger) in list_changes_withheld_as_harmful(search, &progress, *index) {
             outcome.unfixed.push(UnfixedFinding::withheld_for_danger(
                 &applied.fixable,
@@ -127,12 +130,12 @@ fn search_edits_for_all_releases(
                 continue;
             }
             let Some(values) = prover.load_release_values(index) else { continue };
-            let owns_chart = prover.releases.has_own_chart(release) && !state.is_public_chart;
+            let owns_chart = prover.releases.is_chart_maintained_by_user(release) && !state.is_public_chart;
             let sources = ReleaseSources {
                 files: prover.files,
                 values,
                 selection: prover.selection,
-                chart: prover.releases.find_chart(release),
+                chart: prover.releases.find_chart_folder(release),
                 owns_chart,
             };
             let mut search = EditSearch::apply_fixes_and_suggestions(prover, progress, index, &sources);
@@ -254,7 +257,7 @@ fn report_unwritten_fixes(
             add_dependent_directive_to_values(&mut values, fix);
         }
     }
-    let (title, file) = (release.title.clone(), Arc::clone(&release.anchor.file));
+    let (title, file) = (release.title.clone(), Arc::clone(&release.location.file));
     (!reasons.is_empty()).then_some(UnwrittenReleaseFixes { title, file, reasons, values })
 }
 

@@ -13,7 +13,7 @@ use crate::fix::proof::{Rendering, RenderingVerifier};
 use crate::fix::round::list_referenced_config_maps;
 use crate::fix::selection::FixSelection;
 use crate::kubernetes::Pointer;
-use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, list_subcharts};
+use crate::manifests::{DocumentId, ManifestDocument, ManifestSet, ManifestWorkload, list_subcharts_in_template_path};
 use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -115,13 +115,15 @@ impl RenderedRelease {
         let mut plan = PlannedFixes::default();
         plan.apply_harmless_fixes(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };
-        let unread_keys = set.list_unread_keys();
+        let unread_keys = set.list_values_keys_ignored_by_chart();
         let mut steps = Vec::new();
-        let workloads = if plan.changes.is_empty() { Vec::new() } else { set.workloads_under(Some(policies)) };
+        let workloads =
+            if plan.changes.is_empty() { Vec::new() } else { set.redis_workloads_with_image_aliases(Some(policies)) };
         for change in &plan.changes {
             let Some(applied) = plan.applied.get(&change.key) else { continue };
-            let source = set.document(change.document).and_then(Document::find_template).unwrap_or_default();
-            let subcharts = list_subcharts(&source);
+            let source =
+                set.document(change.document).and_then(ManifestDocument::find_helm_template_path).unwrap_or_default();
+            let subcharts = list_subcharts_in_template_path(&source);
             let name = applied.fixable.container.clone().unwrap_or_default();
             let container = containers.get(&(applied.owner, name)).cloned();
             steps.push(Rc::new(RenderedFix {
@@ -154,7 +156,10 @@ impl RenderedRelease {
 
 /// Returns the path of an object's template in the release's chart; `None` if the object comes from a subchart.
 fn find_template_path_in_main_chart(set: &ManifestSet, document: DocumentId) -> Option<String> {
-    let source = set.document(document)?.find_template().filter(|source| list_subcharts(source).is_empty())?;
+    let source = set
+        .document(document)?
+        .find_helm_template_path()
+        .filter(|source| list_subcharts_in_template_path(source).is_empty())?;
     Some(source.split_once('/')?.1.to_owned())
 }
 
@@ -168,14 +173,15 @@ fn list_resources_affected_by_change(
 ) -> Vec<ServerResources> {
     let mut resources = Vec::new();
     for workload in workloads {
-        let Some(id) = set.find_id(workload, workload.name()) else { continue };
+        let Some(id) = set.find_document_id_for_workload(workload, workload.name()) else { continue };
         let is_changed = id == change.document;
         if !is_changed
-            && !list_referenced_config_maps(workload).any(|name| set.find_id(workload, name) == Some(change.document))
+            && !list_referenced_config_maps(workload)
+                .any(|name| set.find_document_id_for_workload(workload, name) == Some(change.document))
         {
             continue;
         }
-        let object = workload.resource();
+        let object = workload.written_object();
         let places: Vec<Pointer> = match container {
             Some(container) if is_changed => vec![container.at.key("resources")],
             Some(_) => workload.workload.servers().map(|server| server.at.key("resources")).collect(),
@@ -202,11 +208,13 @@ fn index_containers_and_detect_public_chart(
     policies: &Policies,
 ) -> (BTreeMap<(DocumentId, String), RenderedContainer>, bool) {
     let (mut containers, mut is_public_chart) = (BTreeMap::new(), false);
-    for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
-        let Some(id) = set.find_id(workload, workload.name()) else { continue };
+    for workload in
+        set.redis_workloads_with_image_aliases(Some(policies)).iter().filter(|workload| workload.component().is_none())
+    {
+        let Some(id) = set.find_document_id_for_workload(workload, workload.name()) else { continue };
         let model = &workload.workload;
-        let template = set.document(id).and_then(Document::find_template).unwrap_or_default();
-        let subchart = list_subcharts(&template).pop();
+        let template = set.document(id).and_then(ManifestDocument::find_helm_template_path).unwrap_or_default();
+        let subchart = list_subcharts_in_template_path(&template).pop();
         let release = model.servers().next().and_then(|server| {
             let (object, name) = (workload.object(), &server.name);
             ChartRelease::recognise_from_workload(object, name)
@@ -217,7 +225,7 @@ fn index_containers_and_detect_public_chart(
             let section = release.and_then(|release| release.section_for_container(container.role == Role::Sentinel));
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
-            let (has_stand_in, topology) = (workload.has_stand_in(), model.topology);
+            let (has_stand_in, topology) = (workload.is_rendered_with_substitute_chart(), model.topology);
             let container = RenderedContainer { name, at, release, section, topology, lacks_maxmemory, has_stand_in };
             containers.insert((id, container.name.clone()), container);
         }

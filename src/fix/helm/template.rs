@@ -10,7 +10,7 @@ use super::outline::{LineKind, TemplateEntry, TemplateOutline, format_values_ref
 use super::tree::{FieldChange, WordDiff, append_keys_to_pointer, find_non_null_value, set_value_creating_parents};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::yaml::print_block;
+use crate::yaml::format_as_block_yaml;
 
 /// A place in a chart's sources where a change to a rendered object can be made.
 pub(super) enum EditTarget {
@@ -159,7 +159,7 @@ impl TemplateTracer<'_> {
             &append_keys_to_pointer(&Pointer::root(), keys),
             self.change.new.clone(),
         )?;
-        let mut text = print_block(&added, self.detect_list_indentation());
+        let mut text = format_as_block_yaml(&added, self.detect_list_indentation());
         if is_args && let Some(condition) = self.format_condition_for_custom_command(parent, lines) {
             text = format!("{{{{- if not {condition} }}}}\n{text}\n{{{{- end }}}}");
         }
@@ -197,7 +197,7 @@ impl TemplateTracer<'_> {
 
     fn propose_appending_list_items(&mut self, entry: &TemplateEntry, lines: &Range<usize>) -> Option<()> {
         let column = self.outline.list_sequence_items(lines).first()?.column;
-        let items = print_block(&Value::from(self.change.appended_list_items()?), 0);
+        let items = format_as_block_yaml(&Value::from(self.change.appended_list_items()?), 0);
         self.propose_appending_to_entry(entry, column, &items);
         Some(())
     }

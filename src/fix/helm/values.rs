@@ -16,7 +16,7 @@ use super::tree::{
 use super::unwritable::UnwritableReason;
 use crate::kubernetes::{Pointer, list_differing_fields, scalar_to_string};
 use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
-use crate::yaml::{Location, split_parts};
+use crate::yaml::{Location, split_documents};
 
 /// The Helm values in one YAML document of the user's files.
 struct ValuesDocument {
@@ -31,7 +31,7 @@ struct ValuesDocument {
 impl ValuesDocument {
     fn read_from_file(files: &SourceFileCache, file: &Arc<str>, line: Option<usize>, at: Pointer) -> Option<Self> {
         let file = files.read_cached(file)?;
-        let parts = split_parts(file.text.as_bytes());
+        let parts = split_documents(file.text.as_bytes());
         let document = line.and_then(|line| parts.iter().rposition(|part| part.line <= line));
         let mut site = Self { file, document, at, written: Value::Null };
         site.written = site.parse_values_from(&site.file.text)?;
@@ -40,7 +40,7 @@ impl ValuesDocument {
 
     fn find_byte_range_in(&self, file_text: &str) -> Option<Range<usize>> {
         let Some(document) = self.document else { return Some(0..file_text.len()) };
-        split_parts(file_text.as_bytes()).get(document).map(|part| part.start..part.end)
+        split_documents(file_text.as_bytes()).get(document).map(|part| part.start..part.end)
     }
 
     fn parse_values_from(&self, file_text: &str) -> Option<Value> {
@@ -102,15 +102,15 @@ impl ValuesLayer {
             return layer;
         };
         if at.is_within(&Pointer::new("/spec")) {
-            layer.add_document_at_location(files, &release.locate_base(), &at);
-            layer.add_document_at_location(files, &release.anchor, &at);
-        } else if let Some(location) = source.locate(&[]) {
+            layer.add_document_at_location(files, &release.locate_installer_spec(), &at);
+            layer.add_document_at_location(files, &release.location, &at);
+        } else if let Some(location) = source.locate_inline_value(&[]) {
             layer.add_document_at_location(files, &location, &at);
         }
         let written = layer.documents.first().map(|site| site.written.clone()).unwrap_or_default();
         for place in list_differing_fields(&written, &source.value) {
             let keys: Vec<String> = place.segments().collect();
-            if let Some(location) = source.locate(&keys) {
+            if let Some(location) = source.locate_inline_value(&keys) {
                 layer.add_document_at_location(files, &location, &at);
             }
         }
@@ -181,7 +181,7 @@ impl ValuesLayer {
 
 /// Returns the path at which to add values to a HelmRelease or an Application that has none yet.
 fn find_path_for_new_inline_values(files: &SourceFileCache, release: &HelmRelease) -> Option<Pointer> {
-    let Location { file, span } = &release.locate_base();
+    let Location { file, span } = &release.locate_installer_spec();
     let object = ValuesDocument::read_from_file(files, file, Some(span.start.line), Pointer::root())?.written;
     let spec = match object["kind"].as_str()? {
         "HelmRelease" => return Some(Pointer::new("/spec/values")),
@@ -193,7 +193,7 @@ fn find_path_for_new_inline_values(files: &SourceFileCache, release: &HelmReleas
     if find_non_null_value(&object, &spec.key("sourceHydrator")).is_some() {
         source = spec.join("sourceHydrator/drySource");
     } else if let Some(sources) = find_non_null_value(&object, &spec.key("sources")).and_then(Value::as_array) {
-        let mut matching = sources.iter().enumerate().filter(|(_, source)| match release.remote_name() {
+        let mut matching = sources.iter().enumerate().filter(|(_, source)| match release.remote_chart_name() {
             Some(name) => source["chart"] == name,
             None => source["path"].is_string(),
         });

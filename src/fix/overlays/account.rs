@@ -11,7 +11,7 @@ use super::subject::OverlayToFix;
 use crate::fix::file::EditedFile;
 use crate::fix::plan::AppliedFileFix;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{Piece, read_file};
+use crate::manifests::{OverlayFragment, read_file};
 use crate::rules::Edit;
 use crate::yaml;
 
@@ -22,8 +22,8 @@ pub(super) fn list_edited_files(edits: &OverlayEdits) -> Option<Vec<EditedFile>>
 
 fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
     let old_bytes = if file.exists() { read_file(file).ok()? } else { Vec::new() };
-    let (old_text, encoding) = yaml::decode(old_bytes.clone()).ok()?;
-    let new_bytes = yaml::encode(text, encoding)?;
+    let (old_text, encoding) = yaml::decode_file(old_bytes.clone()).ok()?;
+    let new_bytes = yaml::encode_file(text, encoding)?;
     Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })
 }
 
@@ -44,7 +44,7 @@ pub(super) fn list_applied_fixes_for_summary(
             let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
             // If this overlay has no change for the fix, it inherits the fix from an overlay that it builds on.
             let Some(place) = find_written_change_for_fix(&placed, &owner, &applied) else { continue };
-            let base = pieces.find_base(&owner);
+            let base = pieces.find_base_resource(&owner);
             applied.changed_file = Arc::clone(&place.file);
             if let Some(base) = base {
                 applied.file = Arc::clone(&base.address.name);
@@ -57,7 +57,7 @@ pub(super) fn list_applied_fixes_for_summary(
                     Some("the patch repeats the whole text or list, so make later changes to it there".to_owned());
             }
             let finding = &applied.fixable.finding;
-            let name = base.map_or_else(|| owner.clone(), Piece::name);
+            let name = base.map_or_else(|| owner.clone(), OverlayFragment::object_name);
             let subject = finding.subject.replace(&owner.name, &name.name);
             let key = (Arc::clone(&place.file), name.clone(), finding.rule.to_string(), subject);
             let position = *positions.entry(key).or_insert(listed.len());

@@ -21,7 +21,7 @@ use super::subject::OverlayToFix;
 use super::text::{APPEND, read_file_text, set_value_in_yaml_text};
 use crate::fix::proof::{Rendering, VerificationFailure};
 use crate::kubernetes::{ObjectRef, Pointer};
-use crate::manifests::{Address, Drafts, PatchList, Project, map_in_batches};
+use crate::manifests::{DraftFiles, PatchList, Project, YamlAddress, map_in_parallel_batches};
 use crate::policy::Policies;
 
 /// A change of a rendered object, and the file that it is written in.
@@ -43,8 +43,8 @@ pub(super) struct WrittenChange {
 #[derive(Default)]
 pub(super) struct OverlayEdits {
     /// The texts of the files after the `helmCharts` values were edited. Further edits start from these texts.
-    base: Drafts,
-    pub(super) drafts: Drafts,
+    base: DraftFiles,
+    pub(super) drafts: DraftFiles,
     /// The display name of each edited file, by path.
     pub(super) names: BTreeMap<PathBuf, Arc<str>>,
     pub(super) written_changes: Vec<WrittenChange>,
@@ -83,7 +83,7 @@ impl OverlayFixAttempt<'_> {
             let fail = |object: Option<&ObjectRef>, reason: String| OverlayFailure {
                 subject: index,
                 object: object.cloned().map(Box::new),
-                reason: format!("the edit is not made: in {}, {reason}", subject.overlay.name()),
+                reason: format!("the edit is not made: in {}, {reason}", subject.overlay.display_file_name()),
             };
             let build = build.map_err(|reason| fail(None, format!("it would break the build: {reason}")))?;
             if let Err(disproof) =
@@ -100,8 +100,10 @@ impl OverlayFixAttempt<'_> {
         Ok(edits)
     }
 
-    fn build_all_overlays(&self, drafts: &Drafts) -> Vec<Result<Arc<Rendering>, String>> {
-        map_in_batches(self.subjects, 1, |subject| subject.build_with_edited_files(self.project, self.policies, drafts))
+    fn build_all_overlays(&self, drafts: &DraftFiles) -> Vec<Result<Arc<Rendering>, String>> {
+        map_in_parallel_batches(self.subjects, 1, |subject| {
+            subject.build_with_edited_files(self.project, self.policies, drafts)
+        })
     }
 
     fn apply_verified_in_place_edits(&self) -> OverlayEdits {
@@ -191,13 +193,16 @@ impl OverlayFixAttempt<'_> {
             if subject.would_patch_contain_substituted_variable(&missing) {
                 return Err(fail("a patch would repeat a text with `${…}`, which Flux may then fill in".to_owned()));
             }
-            let list = subject.overlay.find_patch_list();
+            let list = subject.overlay.find_list_for_new_patches();
             let list =
                 list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
             if let Some(reason) = self.locks.explain_why_file_is_locked(&list.address) {
                 return Err(fail(reason));
             }
-            let patch = NewKustomizePatch::new(&subject.to_patch_target_name(&changed.name, &list.affixes), &missing);
+            let patch = NewKustomizePatch::new(
+                &subject.to_patch_target_name(&changed.name, &list.name_prefix_and_suffix),
+                &missing,
+            );
             let file = edits.add_patch_to_kustomization(&list, &patch);
             let file = file.ok_or_else(|| fail(format!("the `patches` of {} can't be edited", list.address.name)))?;
             for difference in missing {
@@ -221,7 +226,7 @@ impl OverlayFixAttempt<'_> {
 impl OverlayEdits {
     /// Writes a value into the draft of its file. Returns false if the file can't be read or edited there.
     fn try_write_value(&mut self, write: &FileWrite) -> bool {
-        let Address { file, name, nested_paths: hops } = &write.address;
+        let YamlAddress { file, name, nested_paths: hops } = &write.address;
         let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_file_text(file));
         let Some(edited) = text.and_then(|text| set_value_in_yaml_text(&text, hops, &write.value)) else {
             return false;
@@ -234,7 +239,7 @@ impl OverlayEdits {
     /// Adds a patch to a list of `patches`, inline or as a new file. Returns the name of the file that contains the
     /// patch.
     fn add_patch_to_kustomization(&mut self, list: &PatchList, patch: &NewKustomizePatch) -> Option<Arc<str>> {
-        let (address, text) = (list.address.below(&["patches", APPEND]), patch.to_yaml());
+        let (address, text) = (list.address.join_keys(&["patches", APPEND]), patch.to_yaml());
         if list.is_inline {
             let value = json!({"target": patch.target, "patch": text});
             return self.try_write_value(&FileWrite { address, value }).then(|| Arc::clone(&list.address.name));
@@ -277,7 +282,8 @@ fn drop_edits_contradicted_by_build(
             });
         }
     };
-    let sources = subject.fixes.proof.before.find_object(&object).map(|old| subject.pieces.list_sources(old));
+    let sources =
+        subject.fixes.proof.before.find_object(&object).map(|old| subject.pieces.list_patches_and_base_of(old));
     let is_near =
         |edit: &InPlaceEdit| is_read(edit) && paths_overlap_ignoring_indices(&edit.difference.to_json_pointer(), &at);
     let is_source = |edit: &InPlaceEdit| {
@@ -290,12 +296,12 @@ fn drop_edits_contradicted_by_build(
 }
 
 /// Returns true if both addresses are the same place. Display names are ignored, because a file may have several.
-fn is_same_address(address: &Address, other: &Address) -> bool {
-    address.file == other.file && address.hops == other.hops
+fn is_same_address(address: &YamlAddress, other: &YamlAddress) -> bool {
+    address.file == other.file && address.nested_paths == other.nested_paths
 }
 
-fn is_address_inside(inner: &Address, outer: &Address) -> bool {
-    let mut hops = inner.hops.iter().zip(&outer.hops);
+fn is_address_inside(inner: &YamlAddress, outer: &YamlAddress) -> bool {
+    let mut hops = inner.nested_paths.iter().zip(&outer.nested_paths);
     inner.file == outer.file
         && hops.all(|(inner, outer)| inner.document == outer.document && inner.keys.starts_with(&outer.keys))
 }

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::Pointer;
-use crate::manifests::{DocumentId, Hop, ManifestSet, Pieces};
+use crate::manifests::{DocumentId, DocumentKeyPath, ManifestSet, OverlayFragments};
 use crate::policy::Policies;
 
 /// Identifies a server across overlays by the file and the document of its base, and by its container name.
-pub(super) type ServerId = (PathBuf, Vec<Hop>, String);
+pub(super) type ServerId = (PathBuf, Vec<DocumentKeyPath>, String);
 
 /// A Redis container in the rendered output of a Kustomize overlay.
 pub(super) struct OverlayServer {
@@ -23,15 +23,23 @@ pub(super) struct OverlayServer {
     pub(super) resources: Pointer,
 }
 
-pub(super) fn list_redis_containers(set: &ManifestSet, pieces: &Pieces, policies: &Policies) -> Vec<OverlayServer> {
+pub(super) fn list_redis_containers(
+    set: &ManifestSet,
+    pieces: &OverlayFragments,
+    policies: &Policies,
+) -> Vec<OverlayServer> {
     let mut servers = Vec::new();
-    for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
-        let Some((document, base)) = set.find_id(workload, workload.name()).zip(pieces.find_base(workload.name()))
+    for workload in
+        set.redis_workloads_with_image_aliases(Some(policies)).iter().filter(|workload| workload.component().is_none())
+    {
+        let Some((document, base)) = set
+            .find_document_id_for_workload(workload, workload.name())
+            .zip(pieces.find_base_resource(workload.name()))
         else {
             continue;
         };
         for container in workload.workload.redis_containers() {
-            let id = (base.address.file.clone(), base.address.hops.clone(), container.name.clone());
+            let id = (base.address.file.clone(), base.address.nested_paths.clone(), container.name.clone());
             servers.push(OverlayServer { id, document, resources: container.at.key("resources") });
         }
     }
@@ -53,7 +61,7 @@ impl OverlayServer {
         if !newly_limited.contains(&self.id) {
             return None;
         }
-        let mut object = Value::clone(set.document(self.document)?.value());
+        let mut object = Value::clone(set.document(self.document)?.load_object());
         let resources = object.pointer_mut(self.resources.as_str())?;
         let limit = resources.pointer("/limits/memory").filter(|_| resources["requests"]["memory"].is_null())?.clone();
         let requests = resources.as_object_mut()?.entry("requests").or_insert_with(|| serde_json::json!({}));

@@ -8,12 +8,12 @@ use serde_json::Value;
 use super::difference::{FieldDifference, PathKey, read_item_name};
 use super::locks::OverlayFileLocks;
 use crate::kubernetes::{Pointer, scalar_to_string, text_at};
-use crate::manifests::{Address, Form, Piece, Pieces};
+use crate::manifests::{FragmentKind, OverlayFragment, OverlayFragments, YamlAddress};
 
 /// A value to write, with its address in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FileWrite {
-    pub(super) address: Address,
+    pub(super) address: YamlAddress,
     pub(super) value: Value,
 }
 
@@ -27,7 +27,7 @@ struct ValueInSource<'a> {
 /// Returns the edit of an existing base or patch that makes a change; `None` if the change needs a new patch. `object`
 /// is the rendered object before the change.
 pub(super) fn find_in_place_write(
-    pieces: &Pieces,
+    pieces: &OverlayFragments,
     locks: &OverlayFileLocks,
     object: &Value,
     difference: &FieldDifference,
@@ -35,21 +35,21 @@ pub(super) fn find_in_place_write(
     let is_editable = |write: &FileWrite| locks.explain_why_file_is_locked(&write.address).is_none();
     // If the file that sets the value must not be edited, an existing patch of the object can take the value instead.
     let mut fallback = None;
-    for piece in pieces.list_sources(object) {
+    for piece in pieces.list_patches_and_base_of(object) {
         if let Some(write) = edit_json_patch_for_list_item(piece, difference) {
             return Some(write).filter(is_editable);
         }
         let reached = resolve_path_in_source(piece, &difference.path);
         let must_write_here = match &reached {
-            Some(reached) if !reached.written.is_null() || piece.form != Form::MergePatch => true,
+            Some(reached) if !reached.written.is_null() || piece.kind != FragmentKind::MergePatch => true,
             _ => {
-                piece.form == Form::Resource
+                piece.kind == FragmentKind::Resource
                     || difference.may_depend_on_memory_limit() && patch_sets_memory_limit(piece, difference)
             }
         };
         let write = reached.as_ref().and_then(|ValueInSource { keys, written }| {
             let value = apply_change_to_written_value(written, &difference.old, &difference.new);
-            let write = value.map(|value| FileWrite { address: piece.address.below(keys), value });
+            let write = value.map(|value| FileWrite { address: piece.address.join_keys(keys), value });
             write.or_else(|| edit_flux_variable(pieces, written, difference))
         });
         match write {
@@ -58,16 +58,16 @@ pub(super) fn find_in_place_write(
             write => fallback = write.filter(is_editable).or(fallback),
         }
     }
-    let mut texts = pieces.of_form(Form::Text).filter(|piece| *piece.value == difference.old);
+    let mut texts = pieces.filter_by_kind(FragmentKind::ConfigMapFile).filter(|piece| *piece.value == difference.old);
     let write = texts.next().map(|piece| FileWrite { address: piece.address.clone(), value: difference.new.clone() });
     write.filter(is_editable).or(fallback)
 }
 
 /// Resolves a path of the rendered object in a base or patch; `None` if that lacks the list item, or patches another
 /// path.
-fn resolve_path_in_source<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<ValueInSource<'a>> {
+fn resolve_path_in_source<'a>(piece: &'a OverlayFragment, path: &[PathKey]) -> Option<ValueInSource<'a>> {
     let (mut keys, mut written, mut rest) = (Vec::new(), &*piece.value, path);
-    if piece.form == Form::Operation {
+    if piece.kind == FragmentKind::JsonPatchOperation {
         let operation_path: Vec<String> = read_json_patch_path(piece)?;
         let (start, end) = path.split_at_checked(operation_path.len())?;
         if !start.iter().map(PathKey::to_pointer_segment).eq(operation_path) {
@@ -91,29 +91,29 @@ fn resolve_path_in_source<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<Valu
 }
 
 /// Returns the path segments of a JSON Patch `add` or `replace` operation; `None` for other operations.
-fn read_json_patch_path(operation: &Piece) -> Option<Vec<String>> {
+fn read_json_patch_path(operation: &OverlayFragment) -> Option<Vec<String>> {
     let writes = matches!(text_at(&operation.value, "/op"), "add" | "replace");
     writes.then(|| Pointer::new(text_at(&operation.value, "/path")).segments().collect())
 }
 
 /// Returns the edit of a JSON Patch operation, if exactly one list item changes and that operation writes the item.
-fn edit_json_patch_for_list_item(piece: &Piece, difference: &FieldDifference) -> Option<FileWrite> {
+fn edit_json_patch_for_list_item(piece: &OverlayFragment, difference: &FieldDifference) -> Option<FileWrite> {
     let (old, new) = (difference.old.as_array()?, difference.new.as_array()?);
     let mut changed = old.iter().zip(new).filter(|(old, new)| old != new);
     let (item, value) = changed.next().filter(|_| changed.next().is_none() && old.len() == new.len())?;
     let path = read_json_patch_path(piece)?;
     let is_in_list = difference.path.iter().map(PathKey::to_pointer_segment).eq(path.split_last()?.1.iter().cloned());
     (is_in_list && piece.value["value"] == *item)
-        .then(|| FileWrite { address: piece.address.below(&["value"]), value: value.clone() })
+        .then(|| FileWrite { address: piece.address.join_keys(&["value"]), value: value.clone() })
 }
 
 /// Returns true if a patch sets the memory limit of the changed container, or of any container if the change is outside
 /// all containers.
-fn patch_sets_memory_limit(piece: &Piece, difference: &FieldDifference) -> bool {
+fn patch_sets_memory_limit(piece: &OverlayFragment, difference: &FieldDifference) -> bool {
     let is_in_container =
         difference.path.windows(2).position(|pair| pair.first().is_some_and(|key| key.is_key_named("containers")));
     let scope = is_in_container.and_then(|at| difference.path.get(..at + 2)).unwrap_or_default();
-    if piece.form != Form::Operation {
+    if piece.kind != FragmentKind::JsonPatchOperation {
         return resolve_path_in_source(piece, scope).is_some_and(|reached| contains_memory_limit(reached.written));
     }
     let Some(path) = read_json_patch_path(piece) else { return false };
@@ -166,11 +166,11 @@ fn apply_change_to_text_with_variables(written: &str, old: &str, new: &str) -> O
 }
 
 /// Returns the edit of the Flux substitution variable, if `written` consists only of a `${…}` reference to it.
-fn edit_flux_variable(pieces: &Pieces, written: &Value, difference: &FieldDifference) -> Option<FileWrite> {
+fn edit_flux_variable(pieces: &OverlayFragments, written: &Value, difference: &FieldDifference) -> Option<FileWrite> {
     let name = written.as_str()?.strip_prefix("${")?.strip_suffix('}')?.split([':', '=']).next()?;
-    let variables = pieces.of_form(Form::Variables).next()?;
+    let variables = pieces.filter_by_kind(FragmentKind::Variables).next()?;
     let is_source =
         variables.value.get(name).is_some_and(|value| scalar_to_string(value) == scalar_to_string(&difference.old));
     let value = Value::from(scalar_to_string(&difference.new));
-    is_source.then(|| FileWrite { address: variables.address.below(&[name]), value })
+    is_source.then(|| FileWrite { address: variables.address.join_keys(&[name]), value })
 }

@@ -6,30 +6,30 @@ use std::path::PathBuf;
 use super::text::read_file_text;
 use crate::fix::cause::FileRefusal;
 use crate::fix::sealed::find_reason_not_to_edit_file;
-use crate::manifests::{Address, Overlays};
+use crate::manifests::{ProjectOverlays, YamlAddress};
 
 pub(super) struct OverlayFileLocks<'a> {
     /// The canonical paths of the files that the user named.
     pub(super) editable: &'a BTreeSet<PathBuf>,
     /// The project's overlays. A file is locked if an unbuildable or unnamed overlay reads it, since no build would
     /// show the edit's effect on that overlay.
-    pub(super) overlays: &'a Overlays,
+    pub(super) overlays: &'a ProjectOverlays,
 }
 
 impl OverlayFileLocks<'_> {
     /// Returns the reason why the file at `address` must not be edited; `None` if it may be edited.
-    pub(super) fn explain_why_file_is_locked(&self, address: &Address) -> Option<String> {
-        let Address { file, name, .. } = address;
+    pub(super) fn explain_why_file_is_locked(&self, address: &YamlAddress) -> Option<String> {
+        let YamlAddress { file, name, .. } = address;
         if !self.editable.contains(file) {
             return Some(format!("{name} is not edited: it is excluded, or outside the named paths"));
         }
         if let Some(overlay) =
-            self.overlays.failed.iter().find(|overlay| overlay.list_inputs().any(|input| input == file))
+            self.overlays.failed.iter().find(|overlay| overlay.list_input_paths().any(|input| input == file))
         {
-            return Some(format!("{name} is not edited: {} reads it, and can't be built", overlay.name()));
+            return Some(format!("{name} is not edited: {} reads it, and can't be built", overlay.display_file_name()));
         }
-        let cause = match self.overlays.find_unnamed_reader(file) {
-            Some(overlay) => FileRefusal::UnnamedOverlay(overlay.name().to_owned()),
+        let cause = match self.overlays.find_outside_overlay_that_reads(file) {
+            Some(overlay) => FileRefusal::UnnamedOverlay(overlay.display_file_name().to_owned()),
             None => find_reason_not_to_edit_file(name, file, &read_file_text(file)?)?,
         };
         Some(format!("{name} is not edited: {cause}"))

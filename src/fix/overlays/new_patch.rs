@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::difference::{FieldDifference, PathKey, to_pointer};
 use crate::kubernetes::{Kind, ObjectRef};
-use crate::yaml::print_block;
+use crate::yaml::format_as_block_yaml;
 
 pub(super) struct NewKustomizePatch {
     /// The `target` selector of the patch's entry in the kustomization's `patches`.
@@ -45,7 +45,7 @@ impl NewKustomizePatch {
     }
 
     pub(super) fn to_yaml(&self) -> String {
-        print_block(&self.content, 2) + "\n"
+        format_as_block_yaml(&self.content, 2) + "\n"
     }
 }
 

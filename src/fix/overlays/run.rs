@@ -15,7 +15,7 @@ use crate::fix::plan::{AppliedFileFix, PlannedFindingKey};
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unproved_patch::UnprovedPatch;
-use crate::manifests::{DocumentId, Drafts, Project};
+use crate::manifests::{DocumentId, DraftFiles, Project};
 use crate::policy::Policies;
 
 /// The result of fixing all overlays. The `usize` in each key is an index into `Project::renderings`.
@@ -59,11 +59,11 @@ pub(in crate::fix) fn fix_overlays(
 ) -> FixedOverlays {
     let mut subjects = Vec::new();
     for (index, (set, deployer_patched)) in project.renderings.iter_mut().zip(deployer_patched).enumerate() {
-        let Some(overlay) = project.overlays.find(set).map(Arc::clone) else { continue };
+        let Some(overlay) = project.overlays.find_overlay_that_built(set).map(Arc::clone) else { continue };
         let selection = FixSelection { skipped: deployer_patched.clone(), ..selection.clone() };
         subjects.push(OverlayToFix::new(index, overlay, set, (policies, &selection)));
     }
-    subjects.sort_by_cached_key(|subject| subject.overlay.list_inputs().count());
+    subjects.sort_by_cached_key(|subject| subject.overlay.list_input_paths().count());
     let mut fixed = FixedOverlays::default();
     fixed.outcome.skipped_unsafe_count = count_skipped_unsafe_fixes(&subjects);
     let mut newly_limited = BTreeSet::new();
@@ -82,8 +82,8 @@ pub(in crate::fix) fn fix_overlays(
             }
         }
         // A chart may generate random passwords, so a second build shows which fields differ without any edit.
-        for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_charts()) {
-            if let Ok(second_build) = subject.build_with_edited_files(project, policies, &Drafts::new()) {
+        for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_helm_charts()) {
+            if let Ok(second_build) = subject.build_with_edited_files(project, policies, &DraftFiles::new()) {
                 subject.fixes.proof.allow_randomly_generated_fields(&second_build);
             }
         }
@@ -142,9 +142,11 @@ fn build_patch_to_paste(subject: &OverlayToFix, changed: &ObjectWithPlannedChang
     if subject.would_patch_contain_substituted_variable(&changed.differences) {
         return None;
     }
-    let list = subject.overlay.find_patch_list()?;
-    let NewKustomizePatch { target, content, .. } =
-        NewKustomizePatch::new(&subject.to_patch_target_name(&changed.name, &list.affixes), &changed.differences);
+    let list = subject.overlay.find_list_for_new_patches()?;
+    let NewKustomizePatch { target, content, .. } = NewKustomizePatch::new(
+        &subject.to_patch_target_name(&changed.name, &list.name_prefix_and_suffix),
+        &changed.differences,
+    );
     Some(UnprovedPatch { file: list.address.name.to_string(), target, content })
 }
 
@@ -158,9 +160,9 @@ fn abandon_fixes_causing_failure(subjects: &mut [OverlayToFix], failure: &Overla
     let overlay = Arc::clone(&failed.overlay);
     // A new patch can only have changed the failed overlay through one of its bases, so the bases are tried first.
     let is_base = |subject: &OverlayToFix| {
-        subject.overlay.list_inputs().all(|file| overlay.list_inputs().any(|input| input == file))
+        subject.overlay.list_input_paths().all(|file| overlay.list_input_paths().any(|input| input == file))
     };
-    let is_related = |subject: &OverlayToFix| overlay.list_inputs().any(|file| subject.reads_file(file));
+    let is_related = |subject: &OverlayToFix| overlay.list_input_paths().any(|file| subject.reads_file(file));
     let relations: [&dyn Fn(&OverlayToFix) -> bool; 2] = [&is_base, &is_related];
     for is_culprit in relations {
         let mut culprits = Vec::new();

@@ -13,7 +13,10 @@ use crate::fix::plan::{AppliedFileFix, PlannedFindingKey, PlannedFixes};
 use crate::fix::proof::{Rendering, RenderingVerifier};
 use crate::fix::selection::FixSelection;
 use crate::kubernetes::{ObjectRef, strip_kustomize_hash_suffix};
-use crate::manifests::{DocumentId, Drafts, Form, ManifestSet, Overlay, Pieces, Project, is_deployer};
+use crate::manifests::{
+    DocumentId, DraftFiles, FragmentKind, KustomizeOverlay, ManifestSet, OverlayFragments, Project,
+    is_flux_kustomization_or_application,
+};
 use crate::policy::Policies;
 
 /// The output of a Kustomize build, or the error message if the build failed.
@@ -22,8 +25,8 @@ type BuildResult = Result<Arc<Rendering>, String>;
 pub(super) struct OverlayToFix {
     /// The overlay's index in `Project::renderings`.
     pub(super) index: usize,
-    pub(super) overlay: Arc<Overlay>,
-    pub(super) pieces: Pieces,
+    pub(super) overlay: Arc<KustomizeOverlay>,
+    pub(super) pieces: OverlayFragments,
     pub(super) servers: Vec<OverlayServer>,
     /// The objects that the overlay's `helmCharts` generate.
     chart_objects: Vec<ObjectRef>,
@@ -33,7 +36,7 @@ pub(super) struct OverlayToFix {
     pub(super) abandoned_workloads: BTreeMap<DocumentId, String>,
     /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
-    builds: Mutex<BTreeMap<Drafts, BuildResult>>,
+    builds: Mutex<BTreeMap<DraftFiles, BuildResult>>,
 }
 
 /// The fixes that are planned for one overlay's build.
@@ -72,7 +75,7 @@ impl OverlayFixes {
         for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
             let old = server
                 .copy_limit_to_missing_request(set, newly_limited)
-                .and_then(|object| set.replace(server.document, object));
+                .and_then(|object| set.replace_object(server.document, object));
             if let Some(old) = old {
                 plan.originals.entry(server.document).or_insert(old);
             }
@@ -83,7 +86,7 @@ impl OverlayFixes {
         let mut changed = Vec::new();
         for (id, old) in plan.originals {
             let Some(name) = set.document(id).map(|document| document.name.clone()) else { continue };
-            let Some(new) = set.replace(id, Arc::clone(&old)) else { continue };
+            let Some(new) = set.replace_object(id, Arc::clone(&old)) else { continue };
             changed.push(ObjectWithPlannedChanges {
                 id,
                 name,
@@ -124,15 +127,17 @@ impl OverlayToFix {
     /// Plans the fixes of one overlay. The objects in `selection.skipped` are never fixed.
     pub(super) fn new(
         rendering_index: usize,
-        overlay: Arc<Overlay>,
+        overlay: Arc<KustomizeOverlay>,
         set: &mut ManifestSet,
         (policies, selection): (&Policies, &FixSelection),
     ) -> Self {
-        let (pieces, names) = (overlay.read_pieces(), set.list_objects().map(|(name, _)| name.clone()).collect());
+        let (pieces, names) =
+            (overlay.read_source_fragments(), set.list_objects().map(|(name, _)| name.clone()).collect());
         let servers = list_redis_containers(set, &pieces, policies);
         let fixes = OverlayFixes::plan_in_memory(set, (policies, selection), &servers, &BTreeSet::new());
         let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
-        let chart_documents = set.documents().iter().filter(|document| document.find_chart_number().is_some());
+        let chart_documents =
+            set.documents().iter().filter(|document| document.find_kustomize_chart_number().is_some());
         let from_charts = chart_documents.map(|document| document.name.clone()).collect();
         Self {
             index: rendering_index,
@@ -171,7 +176,7 @@ impl OverlayToFix {
     }
 
     pub(super) fn reads_file(&self, file: &Path) -> bool {
-        self.overlay.list_inputs().any(|input| input == file)
+        self.overlay.list_input_paths().any(|input| input == file)
     }
 
     /// Abandons the fixes of the workload `failed_object`, or else of the workloads whose fixes change that object, or
@@ -204,8 +209,9 @@ impl OverlayToFix {
         changed: &ObjectWithPlannedChanges,
         differences: &[FieldDifference],
     ) -> bool {
-        let mut sources = self.pieces.list_sources(&changed.old).into_iter();
-        let is_patched = sources.any(|piece| matches!(piece.form, Form::MergePatch | Form::Operation));
+        let mut sources = self.pieces.list_patches_and_base_of(&changed.old).into_iter();
+        let is_patched =
+            sources.any(|piece| matches!(piece.kind, FragmentKind::MergePatch | FragmentKind::JsonPatchOperation));
         self.is_object_from_helm_chart(changed)
             && (!is_patched || differences.iter().any(FieldDifference::needs_patch_repeating_whole_value))
     }
@@ -214,12 +220,12 @@ impl OverlayToFix {
     /// variable, which no build reveals.
     pub(super) fn would_patch_contain_substituted_variable(&self, differences: &[FieldDifference]) -> bool {
         let mut repeated = differences.iter().filter(|difference| difference.needs_patch_repeating_whole_value());
-        self.overlay.has_variables() && repeated.any(|difference| difference.new.to_string().contains("${"))
+        self.overlay.has_flux_variables() && repeated.any(|difference| difference.new.to_string().contains("${"))
     }
 
     /// Returns the name that a patch in the outermost kustomization must target to match the `rendered` object.
     pub(super) fn to_patch_target_name(&self, rendered: &ObjectRef, [prefix, suffix]: &[String; 2]) -> ObjectRef {
-        let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base(rendered).is_none();
+        let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base_resource(rendered).is_none();
         let name = strip_kustomize_hash_suffix(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
         let name = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)).unwrap_or(name);
         let namesakes = self.names.iter().filter(|other| other.kind == rendered.kind && other.name == rendered.name);
@@ -232,17 +238,17 @@ impl OverlayToFix {
         &self,
         project: &Project,
         policies: &Policies,
-        drafts: &Drafts,
+        drafts: &DraftFiles,
     ) -> BuildResult {
-        let is_beside = |file: &Path| self.overlay.list_inputs().any(|input| input.parent() == file.parent());
+        let is_beside = |file: &Path| self.overlay.list_input_paths().any(|input| input.parent() == file.parent());
         let mut relevant_drafts = drafts.clone();
         relevant_drafts.retain(|file, _| if file.exists() { self.reads_file(file) } else { is_beside(file) });
-        if relevant_drafts.is_empty() && !self.overlay.uses_charts() {
+        if relevant_drafts.is_empty() && !self.overlay.uses_helm_charts() {
             return Ok(Arc::new(self.fixes.proof.before.clone()));
         }
         let mut builds = self.builds.lock().unwrap_or_else(PoisonError::into_inner);
         let build = builds.entry(relevant_drafts).or_insert_with_key(|relevant_drafts| {
-            let text = project.build_again(&self.overlay, relevant_drafts.clone())?;
+            let text = project.build_overlay_with_drafts(&self.overlay, relevant_drafts.clone())?;
             Ok(Arc::new(Rendering::from_manifests(&self.parse_build_output(project, text), policies)))
         });
         build.clone()
@@ -269,9 +275,12 @@ impl OverlayToFix {
         }
         // An edit of a Kustomization or Application is verified by building the folder that it deploys.
         for id in set.ids_of_kind("Kustomization").chain(set.ids_of_kind("Application")).collect::<Vec<_>>() {
-            let name = set.document(id).map(|document| &document.name).filter(|name| is_deployer(name));
+            let name = set
+                .document(id)
+                .map(|document| &document.name)
+                .filter(|name| is_flux_kustomization_or_application(name));
             if let Some(old) = name.and_then(|name| self.fixes.proof.before.find_object(name)) {
-                set.replace(id, Arc::new(old.clone()));
+                set.replace_object(id, Arc::new(old.clone()));
             }
         }
         set

@@ -5,24 +5,24 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::manifests::{Hop, read_file};
-use crate::yaml::{self, Change, read_part, split_parts};
+use crate::manifests::{DocumentKeyPath, read_file};
+use crate::yaml::{self, ObjectEdit, parse_document, split_documents};
 
 /// The path key that appends an item to a list, as in a JSON patch.
 pub(super) const APPEND: &str = "-";
 
 pub(super) fn read_file_text(file: &Path) -> Option<String> {
-    yaml::decode(read_file(file).ok()?).ok().map(|(text, _)| text)
+    yaml::decode_file(read_file(file).ok()?).ok().map(|(text, _)| text)
 }
 
 /// Returns `text` with `value` written at the path `hops`; `None` if the layout or a YAML anchor prevents the edit.
 /// Each hop after the first leads into YAML that is embedded in a string.
-pub(super) fn set_value_in_yaml_text(text: &str, hops: &[Hop], value: &Value) -> Option<String> {
+pub(super) fn set_value_in_yaml_text(text: &str, hops: &[DocumentKeyPath], value: &Value) -> Option<String> {
     let Some((hop, inner)) = hops.split_first() else { return value.as_str().map(str::to_owned) };
     let unnamed = Arc::from("");
     let mut index = hop.document;
-    for part in split_parts(text.as_bytes()) {
-        let items = read_part(&unnamed, text.as_bytes(), part).items;
+    for part in split_documents(text.as_bytes()) {
+        let items = parse_document(&unnamed, text.as_bytes(), part).items;
         let Some(item) = items.get(index) else {
             index -= items.len();
             continue;
@@ -39,7 +39,7 @@ pub(super) fn set_value_in_yaml_text(text: &str, hops: &[Hop], value: &Value) ->
             }
             None => value.clone(),
         };
-        let change = [Change { keys: item.path.keys(), old: &item.value, new: expected.get(index)? }];
+        let change = [ObjectEdit { keys: item.path.to_key_strings(), old: &item.value, new: expected.get(index)? }];
         let edited = yaml::edit_document(written, &change).ok();
         candidates.extend(
             edited.as_ref().and_then(|edited| rewrite_quoted_patch_as_block_scalar(edited, value["patch"].as_str()?)),
@@ -81,8 +81,8 @@ fn get_or_insert_child<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Va
 }
 
 fn parse_yaml_documents(text: &str) -> Vec<Value> {
-    let (unnamed, parts) = (Arc::from(""), split_parts(text.as_bytes()).into_iter());
-    parts.flat_map(|part| read_part(&unnamed, text.as_bytes(), part).items).map(|item| item.value).collect()
+    let (unnamed, parts) = (Arc::from(""), split_documents(text.as_bytes()).into_iter());
+    parts.flat_map(|part| parse_document(&unnamed, text.as_bytes(), part).items).map(|item| item.value).collect()
 }
 
 /// Returns one candidate document for each block of lines that equals `old_block`, with that block replaced by

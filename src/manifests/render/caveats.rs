@@ -2,32 +2,34 @@
 
 use std::collections::BTreeSet;
 
-use crate::manifests::assumption::Assumption;
+use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::set::{Caveat, ManifestSet};
 use crate::manifests::workload::ManifestWorkload;
 use crate::yaml::{Diagnostic, Location};
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Caveats {
+pub(super) struct RenderCaveats {
     /// The assumptions on which every finding of the rendering depends. Each text follows the word "assuming" in a
     /// message.
     pub(super) assumptions: Vec<String>,
     /// Notes about differences from the real rendering that rarely change a finding.
     pub(super) notes: Vec<String>,
     /// The assumptions that a substitute chart renders the same objects as the requested chart.
-    pub(super) stand_ins: Vec<Assumption>,
+    pub(super) substitute_chart_assumptions: Vec<RenderAssumption>,
 }
 
-impl Caveats {
+impl RenderCaveats {
     /// Attaches the assumptions to a rendered set, and adds the notes if the set has a Redis. `source_title` names the
     /// release, chart or overlay.
-    pub(super) fn add_to(mut self, set: &mut ManifestSet, source_title: &str, location: &Location) {
-        set.assumptions = self.stand_ins;
-        set.assumptions.extend(self.assumptions.into_iter().map(|text| Assumption { text, ..Assumption::default() }));
+    pub(super) fn attach_to_manifest_set(mut self, set: &mut ManifestSet, source_title: &str, location: &Location) {
+        set.assumptions = self.substitute_chart_assumptions;
+        set.assumptions
+            .extend(self.assumptions.into_iter().map(|text| RenderAssumption { text, ..RenderAssumption::default() }));
         if set.assumptions.is_empty() && self.notes.is_empty() {
             return;
         }
-        let clauses: BTreeSet<Option<String>> = set.workloads().iter().map(ManifestWorkload::assuming).collect();
+        let clauses: BTreeSet<Option<String>> =
+            set.redis_workloads().iter().map(ManifestWorkload::format_rendering_assumptions).collect();
         if clauses.is_empty() {
             return;
         }

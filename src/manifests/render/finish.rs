@@ -3,24 +3,28 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::gitops::patches::Patches;
-use super::gitops::unapplied::{UnappliedDeployer, name_deployers};
+use super::gitops::patches::UnappliedKustomizeOptions;
+use super::gitops::unapplied::{DeployerWithUnappliedFields, list_deployers_with_unapplied_fields};
 use super::helm::rendered_again::HelmReleases;
 use super::project::Project;
-use super::reach::trail::{Identities, Trail};
-use super::run::Run;
-use super::unrendered::list_unrendered;
+use super::reach::trail::{ChangeStatus, InputIdentities};
+use super::run::RenderRun;
+use super::unrendered::convert_to_unjudged_inputs;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInputs};
 use crate::rules::Ruleset;
 
-impl Run<'_> {
+impl RenderRun<'_> {
     /// Builds the project from the results of the run. `other_state` describes the other side of a before-and-after
     /// comparison.
-    pub(super) fn finish(mut self, other_state: Option<&Identities>) -> Project {
+    pub(super) fn into_project(mut self, other_state: Option<&InputIdentities>) -> Project {
         let options = self.options;
-        let patches = Patches::read(self.sets(), &self.overlays.applied, &options.boundary);
-        let unjudged = self.take_unjudged(other_state);
+        let patches = UnappliedKustomizeOptions::from_manifest_sets(
+            self.manifest_sets(),
+            &self.overlays.applied_deployers,
+            &options.boundary,
+        );
+        let unjudged = self.take_unjudged_inputs(other_state);
         let Self { renderer, plain, overlays, has_sources, inputs, helmfile_releases, .. } = self;
         Project {
             plain,
@@ -35,7 +39,7 @@ impl Run<'_> {
             },
             unpaired: Vec::new(),
             boundary: options.boundary.clone(),
-            is_narrowed: options.changed.as_ref().is_some_and(|changed| changed.are_named()),
+            is_limited_to_changed: options.changed.as_ref().is_some_and(|changed| changed.are_named_by_user()),
             has_sources,
             inputs,
             helmfile_releases,
@@ -43,39 +47,48 @@ impl Run<'_> {
         }
     }
 
-    fn take_unjudged(&mut self, other_state: Option<&Identities>) -> UnjudgedInputs {
+    fn take_unjudged_inputs(&mut self, other_state: Option<&InputIdentities>) -> UnjudgedInputs {
         let options = self.options;
-        let is_reached = |trail: &Trail| options.changed.is_none() || trail.is_reached(other_state);
+        let is_reached = |trail: &ChangeStatus| options.changed.is_none() || trail.is_affected_by_change(other_state);
         let (reached, unreached) =
-            self.renderer.unrendered.drain(..).partition(|unrendered| is_reached(&unrendered.trail));
-        let (mut inputs, mut unchanged) = (list_unrendered(reached), list_unrendered(unreached).all);
-        unchanged.extend(self.plain.take_unchanged(|file| options.is_changed(Path::new(file))));
+            self.renderer.unrendered.drain(..).partition(|unrendered| is_reached(&unrendered.change_status));
+        let (mut inputs, mut unchanged) =
+            (convert_to_unjudged_inputs(reached), convert_to_unjudged_inputs(unreached).all);
+        unchanged
+            .extend(self.plain.take_unjudged_unaffected_by_change(|file| options.counts_as_changed(Path::new(file))));
         for (set, trail) in &mut self.renderer.renderings {
             if !is_reached(trail) {
-                let has_reached = set.documents().iter().any(|document| document.is_reached);
-                unchanged.extend(set.take_unchanged(|_| has_reached));
+                let has_reached = set.documents().iter().any(|document| document.is_affected_by_change);
+                unchanged.extend(set.take_unjudged_unaffected_by_change(|_| has_reached));
             }
-            inputs.all.extend(set.take_dated_inputs());
+            inputs.all.extend(set.take_inputs_gated_by_ruleset());
         }
         let mut unapplied: Vec<_> =
-            self.renderer.unapplied.drain(..).map(|(note, trail)| (is_reached(&trail), note)).collect();
-        let sets: Vec<&ManifestSet> = self.sets().skip(1).chain([&self.plain]).collect();
-        for UnappliedDeployer { note, document, folders } in name_deployers(&sets, &options.boundary) {
+            self.renderer.unapplied_field_notes.drain(..).map(|(note, trail)| (is_reached(&trail), note)).collect();
+        let sets: Vec<&ManifestSet> = self.manifest_sets().skip(1).chain([&self.plain]).collect();
+        for DeployerWithUnappliedFields { note, document, folders } in
+            list_deployers_with_unapplied_fields(&sets, &options.boundary)
+        {
             let is_reached = options.changed.as_ref().is_none_or(|changed| {
-                document.is_reached || changed.has(Path::new(&*document.file)) || changed.reach_folders(&folders)
+                document.is_affected_by_change
+                    || changed.is_path_changed(Path::new(&*document.file))
+                    || changed.affects_any_folder(&folders)
             });
             unapplied.push((is_reached, note));
         }
         unapplied.sort_by_key(|(is_reached, _)| !is_reached);
         for (is_reached, note) in unapplied {
             if inputs.all.iter().all(|input| input.diagnostic != note) {
-                inputs.add(UnjudgedInput::unsupported(note, Ruleset::V0_4), is_reached);
+                inputs.add(UnjudgedInput::for_unsupported_server(note, Ruleset::V0_4), is_reached);
             }
         }
         for link in self.links_out.drain(..) {
-            let is_reached = link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file)));
+            let is_reached = link.file.as_deref().is_some_and(|file| options.counts_as_changed(Path::new(file)));
             inputs.add(
-                UnjudgedInput { level: MessageLevel::Error, ..UnjudgedInput::unsupported(link, Ruleset::FIRST) },
+                UnjudgedInput {
+                    level: MessageLevel::Error,
+                    ..UnjudgedInput::for_unsupported_server(link, Ruleset::FIRST)
+                },
                 is_reached,
             );
         }

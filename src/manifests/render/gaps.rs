@@ -4,26 +4,27 @@ use std::cell::LazyCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::helm::environment::names_stage;
-use super::kustomize::unnamed::is_in_kustomization;
+use super::helm::environment::names_deployment_stage;
+use super::kustomize::unnamed::is_listed_by_nearby_kustomization;
 use super::project::Project;
-use crate::manifests::chart_entry::{ChartEntry, quote_toml};
-use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of};
+use crate::manifests::chart_entry::{ChartEntry, quote_toml_string};
+use crate::manifests::files::{CHART, KUSTOMIZATIONS, parent_folder};
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedCause;
 use crate::yaml::Diagnostic;
 
 /// The names of folders that contain examples or tests, whose servers store no real data.
-const SAMPLES: [&str; 10] = ["doc", "docs", "e2e", "example", "examples", "hack", "sample", "samples", "test", "tests"];
+const SAMPLE_FOLDER_NAMES: [&str; 10] =
+    ["doc", "docs", "e2e", "example", "examples", "hack", "sample", "samples", "test", "tests"];
 
 /// An input that probably defines a Redis, but was not read, rendered or judged.
-pub(crate) struct Gap {
+pub(crate) struct CoverageGap {
     pub(crate) diagnostic: Diagnostic,
-    pub(crate) settlement: Option<Settlement>,
+    pub(crate) suggested_setting: Option<SuggestedSetting>,
 }
 
 /// A suggested plimsoll.toml entry that either gets an unchecked input checked or excludes it.
-pub(crate) enum Settlement {
+pub(crate) enum SuggestedSetting {
     /// A `[[chart]]` entry, so that the chart is judged with the given values.
     Chart(ChartEntry),
     /// An `exclude` pattern for a folder of tests or examples.
@@ -32,22 +33,22 @@ pub(crate) enum Settlement {
     Exclude(Vec<String>),
 }
 
-impl Gap {
+impl CoverageGap {
     /// Returns the diagnostic, with the suggested plimsoll.toml entry added to its help text.
-    pub(crate) fn advise(self) -> Diagnostic {
-        let advice = match &self.settlement {
+    pub(crate) fn into_diagnostic_with_advice(self) -> Diagnostic {
+        let advice = match &self.suggested_setting {
             None => return self.diagnostic,
-            Some(Settlement::Chart(entry)) => format!("to compare it, {}", entry.advise()),
-            Some(Settlement::Sample(pattern)) => advise_exclusion(std::slice::from_ref(pattern)),
-            Some(Settlement::Exclude(patterns)) => advise_exclusion(patterns),
+            Some(SuggestedSetting::Chart(entry)) => format!("to compare it, {}", entry.format_advice_to_add_entry()),
+            Some(SuggestedSetting::Sample(pattern)) => format_exclude_advice(std::slice::from_ref(pattern)),
+            Some(SuggestedSetting::Exclude(patterns)) => format_exclude_advice(patterns),
         };
         let parts: Vec<String> = self.diagnostic.help.iter().cloned().chain([advice]).collect();
         self.diagnostic.with_help(format!("{}; in CI, that counts once it is merged", parts.join("; ")))
     }
 }
 
-fn advise_exclusion(patterns: &[String]) -> String {
-    let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml(pattern)).collect();
+fn format_exclude_advice(patterns: &[String]) -> String {
+    let quoted: Vec<String> = patterns.iter().map(|pattern| quote_toml_string(pattern)).collect();
     format!(
         "to leave it out, write `exclude = [{}]` at the top of plimsoll.toml, or extend that list",
         quoted.join(", ")
@@ -55,37 +56,41 @@ fn advise_exclusion(patterns: &[String]) -> String {
 }
 
 impl Project {
-    pub(crate) fn list_gaps(&self) -> Vec<Gap> {
+    pub(crate) fn list_coverage_gaps(&self) -> Vec<CoverageGap> {
         let judged_files = LazyCell::new(|| -> Vec<PathBuf> {
-            self.sets()
-                .flat_map(ManifestSet::workloads)
-                .flat_map(|workload| fs::canonicalize(workload.anchor_file()))
+            self.manifest_sets()
+                .flat_map(ManifestSet::redis_workloads)
+                .flat_map(|workload| fs::canonicalize(workload.source_file()))
                 .collect()
         });
         let mut gaps = Vec::new();
-        for diagnostic in self.list_hidden_servers() {
+        for diagnostic in self.list_unchecked_redis_inputs() {
             let input = self.unjudged.all.iter().find(|input| input.diagnostic == diagnostic);
             let needs_program_or_chart = input
                 .is_some_and(|input| matches!(input.cause, UnjudgedCause::NeedsDownload | UnjudgedCause::NeedsTool));
-            let exclusion = self.find_exclusion_with_values(&diagnostic, &judged_files);
+            let exclusion = self.suggest_excluding_file_and_its_values(&diagnostic, &judged_files);
             let settlement = match (input.and_then(|input| input.entry.clone()), exclusion) {
-                (Some(entry), _) => Some(Settlement::Chart(entry)),
-                (None, Some(Settlement::Exclude(_))) if needs_program_or_chart => None,
+                (Some(entry), _) => Some(SuggestedSetting::Chart(entry)),
+                (None, Some(SuggestedSetting::Exclude(_))) if needs_program_or_chart => None,
                 (None, exclusion) => exclusion,
             };
-            gaps.push(Gap { diagnostic, settlement });
+            gaps.push(CoverageGap { diagnostic, suggested_setting: settlement });
         }
         gaps
     }
 
     /// Suggests `exclude` patterns for the diagnostic's file and its values files. A values file whose release is
     /// excluded would otherwise be reported next.
-    fn find_exclusion_with_values(&self, diagnostic: &Diagnostic, judged_files: &[PathBuf]) -> Option<Settlement> {
+    fn suggest_excluding_file_and_its_values(
+        &self,
+        diagnostic: &Diagnostic,
+        judged_files: &[PathBuf],
+    ) -> Option<SuggestedSetting> {
         let file = fs::canonicalize(diagnostic.file.as_deref()?).ok()?;
-        let mut settlement = find_exclusion(&file, judged_files)?;
-        if let Settlement::Exclude(patterns) = &mut settlement {
+        let mut settlement = suggest_exclude_pattern(&file, judged_files)?;
+        if let SuggestedSetting::Exclude(patterns) = &mut settlement {
             for values in self.tool_values.get(&file).into_iter().flatten() {
-                if let Some(Settlement::Exclude(of_values)) = find_exclusion(values, judged_files) {
+                if let Some(SuggestedSetting::Exclude(of_values)) = suggest_exclude_pattern(values, judged_files) {
                     patterns.extend(of_values);
                 }
             }
@@ -96,7 +101,7 @@ impl Project {
 
 /// Suggests an `exclude` pattern for a canonical file; `None` if no pattern excludes the file without also excluding
 /// one of `judged_files`.
-fn find_exclusion(file: &Path, judged_files: &[PathBuf]) -> Option<Settlement> {
+fn suggest_exclude_pattern(file: &Path, judged_files: &[PathBuf]) -> Option<SuggestedSetting> {
     let of_settings = file.ancestors().find(|folder| folder.join("plimsoll.toml").is_file());
     let top = of_settings.map(Path::to_owned).or_else(|| fs::canonicalize(".").ok())?;
     let folders: Vec<&Path> =
@@ -106,23 +111,29 @@ fn find_exclusion(file: &Path, judged_files: &[PathBuf]) -> Option<Settlement> {
         let is_excludable = !path.is_empty() && !judged_files.iter().any(|judged| judged.starts_with(excluded));
         is_excludable.then(|| format!("/{path}{}", if excluded.is_dir() { "/" } else { "" }))
     };
-    if let Some(pattern) = folders.iter().find(|folder| is_sample(folder)).and_then(|folder| to_pattern(folder)) {
-        return Some(Settlement::Sample(pattern));
+    if let Some(pattern) =
+        folders.iter().find(|folder| is_example_or_test_folder(folder)).and_then(|folder| to_pattern(folder))
+    {
+        return Some(SuggestedSetting::Sample(pattern));
     }
     // `exclude` can't remove a single file from a Kustomize overlay or a Helm chart.
     let defines_folder = file.ends_with(CHART) || KUSTOMIZATIONS.iter().any(|name| file.ends_with(name));
-    if is_in_kustomization(file) || (!defines_folder && folders.iter().any(|folder| folder.join(CHART).is_file())) {
+    if is_listed_by_nearby_kustomization(file)
+        || (!defines_folder && folders.iter().any(|folder| folder.join(CHART).is_file()))
+    {
         return None;
     }
-    let pattern = to_pattern(&if defines_folder { folder_of(file) } else { file.to_owned() })?;
-    Some(Settlement::Exclude(vec![pattern]))
+    let pattern = to_pattern(&if defines_folder { parent_folder(file) } else { file.to_owned() })?;
+    Some(SuggestedSetting::Exclude(vec![pattern]))
 }
 
 /// Returns true for a folder of examples or tests. A folder `test` next to one such as `prod` is an environment
 /// instead.
-fn is_sample(folder: &Path) -> bool {
-    let mut siblings = fs::read_dir(folder_of(folder)).into_iter().flatten().flatten();
-    SAMPLES.iter().any(|name| folder.ends_with(name))
+fn is_example_or_test_folder(folder: &Path) -> bool {
+    let mut siblings = fs::read_dir(parent_folder(folder)).into_iter().flatten().flatten();
+    SAMPLE_FOLDER_NAMES.iter().any(|name| folder.ends_with(name))
         && !(folder.ends_with("test")
-            && siblings.any(|sibling| sibling.path().is_dir() && names_stage(&sibling.file_name().to_string_lossy())))
+            && siblings.any(|sibling| {
+                sibling.path().is_dir() && names_deployment_stage(&sibling.file_name().to_string_lossy())
+            }))
 }

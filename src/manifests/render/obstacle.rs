@@ -7,7 +7,7 @@ use regex::Regex;
 
 const MAX_MESSAGE_CHARS: usize = 300;
 /// The prefix of Helm's error for a template that calls `required` or `fail`.
-pub(super) const CHART_REFUSES: &str = "execution error at (";
+pub(super) const HELM_EXECUTION_ERROR_PREFIX: &str = "execution error at (";
 /// Regular expressions for the parts of a Helm or Kustomize error that may quote a Secret or a password, with their
 /// replacements.
 const REDACTIONS: [(&str, &str); 4] = [
@@ -19,30 +19,30 @@ const REDACTIONS: [(&str, &str); 4] = [
 
 /// The reason why a chart or an overlay was not rendered.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum Obstacle {
+pub(super) enum RenderError {
     /// The named program, such as Helm, is not installed.
     MissingTool(&'static str),
     /// The named chart or remote base would have to be downloaded.
-    Download(String),
+    NeedsDownload(String),
     /// The named object, such as an OCIRepository, defines where the chart is, but is not among the files that were
     /// read.
     MissingSource(String),
     /// The named path leads outside the folders that Plimsoll may read.
-    Outside(String),
+    OutsideBoundary(String),
     /// The input is not supported, or depends on the cluster.
     Unsupported(String),
     Failed(String),
 }
 
-impl From<io::Error> for Obstacle {
+impl From<io::Error> for RenderError {
     fn from(error: io::Error) -> Self {
         Self::Failed(format!("temporary files can't be written: {error}"))
     }
 }
 
-impl Obstacle {
+impl RenderError {
     /// Replaces the path of a temporary copy in the error message with `original_name`.
-    pub(super) fn rename(self, temporary_path: &Path, original_name: &str) -> Self {
+    pub(super) fn replace_temporary_path(self, temporary_path: &Path, original_name: &str) -> Self {
         match self {
             Self::Failed(message) => Self::Failed(message.replace(&*temporary_path.to_string_lossy(), original_name)),
             other => other,
@@ -52,7 +52,7 @@ impl Obstacle {
 
 /// Shortens the error output of Helm or Kustomize to one line. The end is kept, because both tools print the cause
 /// last.
-pub(super) fn summarize(stderr: &str) -> String {
+pub(super) fn summarize_tool_error(stderr: &str) -> String {
     // Some builds of kubectl log the error as a quoted field.
     let stderr = match stderr.split_once("\"command failed\" err=") {
         Some((_, field)) => field.trim().trim_matches(['"', '<', '>']).replace("\\n", "\n").replace("\\\"", "\""),
@@ -62,7 +62,7 @@ pub(super) fn summarize(stderr: &str) -> String {
     let error = error.map_or(stderr.as_str(), |(_, error)| error);
     // Helm appends a hint to its error, and Kustomize appends the command line of Helm. Both are removed.
     let error = error.split("Use --debug flag").next().unwrap_or_default();
-    let error = hide_quoted(error.split(": unable to run: '").next().unwrap_or_default());
+    let error = redact_credentials_and_quoted_input(error.split(": unable to run: '").next().unwrap_or_default());
     // Kustomize repeats the error for each enclosing kustomization, and also reports that a missing file is no folder.
     let error = error.rsplit("accumulation err='accumulating resources from ").next().unwrap_or_default();
     let error = error.split("': must build at directory").next().unwrap_or_default();
@@ -70,7 +70,7 @@ pub(super) fn summarize(stderr: &str) -> String {
     match line.chars().count().saturating_sub(MAX_MESSAGE_CHARS) {
         0 => line,
         // The start is kept, because a chart's own error message begins with the value that is missing.
-        _ if line.starts_with(CHART_REFUSES) => {
+        _ if line.starts_with(HELM_EXECUTION_ERROR_PREFIX) => {
             format!("{}…", line.chars().take(MAX_MESSAGE_CHARS).collect::<String>())
         }
         // Helm names the failing template first, and then the helpers that it calls.
@@ -83,7 +83,7 @@ pub(super) fn summarize(stderr: &str) -> String {
 }
 
 /// Removes credentials and quoted input from a message.
-pub(super) fn hide_quoted(message: &str) -> String {
+pub(super) fn redact_credentials_and_quoted_input(message: &str) -> String {
     let mut message = message.to_owned();
     for (pattern, replacement) in REDACTIONS {
         if let Ok(pattern) = Regex::new(pattern) {

@@ -3,17 +3,17 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::chart_store::download::Downloads;
+use super::chart_store::download::DownloadSettings;
 use super::chart_store::store::ChartStore;
 use super::helm::capabilities::Capabilities;
 use super::reach::files::ChangedFiles;
-use super::tools::command::Tools;
-use crate::manifests::boundary::Boundary;
+use super::tools::command::RenderTools;
+use crate::manifests::boundary::PathBoundary;
 use crate::rules::{Ruleset, ruleset};
 
 /// The values, release name and namespace that the user sets for rendering a chart.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ChartValues {
+pub(crate) struct UserChartValues {
     pub(crate) files: Vec<PathBuf>,
     /// The `key=value` arguments for Helm's `--set`.
     pub(crate) set: Vec<String>,
@@ -26,22 +26,22 @@ pub(crate) struct ChartValues {
 pub(crate) struct RenderOptions {
     /// The default namespace for objects that don't specify a namespace.
     pub(crate) namespace: Option<String>,
-    pub(crate) boundary: Boundary,
+    pub(crate) boundary: PathBoundary,
     pub(crate) allows_download: bool,
-    pub(crate) downloads: Downloads,
+    pub(crate) downloads: DownloadSettings,
     pub(crate) store: ChartStore,
     /// The canonical folders whose charts are used only for releases and dependencies, and are not rendered on their
     /// own.
     pub(crate) vendored: Vec<PathBuf>,
     /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
-    pub(crate) is_off: bool,
+    pub(crate) is_rendering_disabled: bool,
     /// The newest ruleset that the user names.
     pub(crate) ruleset: Option<Ruleset>,
     /// The chart values from the command line, which apply to every chart.
-    pub(crate) typed: ChartValues,
+    pub(crate) command_line_values: UserChartValues,
     /// The chart values from plimsoll.toml, each with the canonical folder of its chart. A chart may have several
     /// entries.
-    pub(crate) charts: Vec<(PathBuf, ChartValues)>,
+    pub(crate) charts: Vec<(PathBuf, UserChartValues)>,
     /// The changed files. If set, a release is rendered only if these files affect the release itself, or a release
     /// with its Redis clients or servers.
     pub(crate) changed: Option<Arc<ChangedFiles>>,
@@ -50,24 +50,29 @@ pub(crate) struct RenderOptions {
 }
 
 impl RenderOptions {
-    pub(super) fn tools(&self) -> Tools {
-        Tools::new(self.allows_download, self.downloads, self.store.clone(), self.typed.capabilities.clone())
+    pub(super) fn create_tool_runner(&self) -> RenderTools {
+        RenderTools::new(
+            self.allows_download,
+            self.downloads,
+            self.store.clone(),
+            self.command_line_values.capabilities.clone(),
+        )
     }
 
     /// Returns true if the ruleset judges only the manifests and values that are actually deployed.
-    pub(crate) fn follows_deployments(&self) -> bool {
+    pub(crate) fn judges_only_deployed_manifests(&self) -> bool {
         ruleset::should_skip_undeployed_manifests(self.ruleset)
     }
 
     /// Returns true if the file, or any file in the folder, has changed. Without a list of changed files, every path
     /// counts as changed.
-    pub(crate) fn is_changed(&self, path: &Path) -> bool {
-        self.changed.as_ref().is_none_or(|changed| changed.has(path))
+    pub(crate) fn counts_as_changed(&self, path: &Path) -> bool {
+        self.changed.as_ref().is_none_or(|changed| changed.is_path_changed(path))
     }
 
     /// Returns true if the changed files may affect the configuration `file` of another tool, such as helmfile, or any
     /// file that it may read.
-    pub(super) fn reaches_tool(&self, file: Option<&str>) -> bool {
-        self.changed.as_ref().zip(file).is_none_or(|(changed, file)| changed.reach_tool(Path::new(file)))
+    pub(super) fn changes_affect_tool_file(&self, file: Option<&str>) -> bool {
+        self.changed.as_ref().zip(file).is_none_or(|(changed, file)| changed.affects_tool_file(Path::new(file)))
     }
 }

@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::gitops::patches::Patches;
-use super::helm::helmfile::PlainReleases;
+use super::gitops::patches::UnappliedKustomizeOptions;
+use super::helm::helmfile::LiteralHelmfileReleases;
 use super::helm::loose_values::UnpairedValues;
-use super::helm::rendered_again::{HelmReleases, explain};
-use super::kustomize::built::Overlays;
-use super::kustomize::kustomization::Drafts;
-use super::kustomize::overlay::Overlay;
-use crate::manifests::boundary::Boundary;
+use super::helm::rendered_again::{HelmReleases, format_render_error};
+use super::kustomize::built::ProjectOverlays;
+use super::kustomize::kustomization::DraftFiles;
+use super::kustomize::overlay::KustomizeOverlay;
+use crate::manifests::boundary::PathBoundary;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedInputs;
 
@@ -20,19 +20,19 @@ pub(crate) struct Project {
     pub(crate) plain: ManifestSet,
     pub(crate) renderings: Vec<ManifestSet>,
     pub(crate) unjudged: UnjudgedInputs,
-    pub(crate) patches: Patches,
-    pub(crate) overlays: Overlays,
+    pub(crate) patches: UnappliedKustomizeOptions,
+    pub(crate) overlays: ProjectOverlays,
     pub(crate) releases: HelmReleases,
-    pub(super) boundary: Boundary,
+    pub(super) boundary: PathBoundary,
     /// The Helm values files that configure a Redis and for which no chart was found.
     pub(crate) unpaired: Vec<UnpairedValues>,
     /// True if the report is limited to the workloads that the files of `--changed` affect.
-    pub(super) is_narrowed: bool,
+    pub(super) is_limited_to_changed: bool,
     /// True if the project has overlays or charts, whether or not they were rendered.
     pub(crate) has_sources: bool,
     /// The canonical paths of the charts and values files of all releases, rendered or not.
     pub(super) inputs: BTreeSet<PathBuf>,
-    pub(super) helmfile_releases: PlainReleases,
+    pub(super) helmfile_releases: LiteralHelmfileReleases,
     /// Maps each helmfile or Terraform file to the values files of its releases that are not judged. All paths are
     /// canonical.
     pub(super) tool_values: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
@@ -41,18 +41,26 @@ pub(crate) struct Project {
 impl Project {
     /// Builds an overlay with the edited file contents in `drafts` instead of those on disk. Returns the built YAML, or
     /// an error message.
-    pub(crate) fn build_again(&self, overlay: &Overlay, drafts: Drafts) -> Result<String, String> {
+    pub(crate) fn build_overlay_with_drafts(
+        &self,
+        overlay: &KustomizeOverlay,
+        drafts: DraftFiles,
+    ) -> Result<String, String> {
         let drafts = self.overlays.drafts.clone().into_iter().chain(drafts).collect();
-        overlay.with_drafts(drafts).build(&self.releases.tools).map(|built| built.text).map_err(explain)
+        overlay
+            .rescan_with_draft_files(drafts)
+            .build_and_substitute_variables(&self.releases.tools)
+            .map(|built| built.text)
+            .map_err(format_render_error)
     }
 
     /// Returns the set of plain manifests, followed by the set of each rendering.
-    pub(crate) fn sets(&self) -> impl Iterator<Item = &ManifestSet> {
+    pub(crate) fn manifest_sets(&self) -> impl Iterator<Item = &ManifestSet> {
         std::iter::once(&self.plain).chain(&self.renderings)
     }
 
     /// Counts the Kubernetes objects of all sets.
-    pub(crate) fn objects(&self) -> usize {
-        self.sets().map(|set| set.objects).sum()
+    pub(crate) fn count_objects(&self) -> usize {
+        self.manifest_sets().map(|set| set.object_count).sum()
     }
 }

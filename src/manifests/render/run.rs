@@ -5,185 +5,197 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::gitops::fields::ruleset_of_application;
-use super::gitops::owners::Owners;
-use super::helm::chart::{Chart, ChartSource};
-use super::helm::chart_jobs::ChartJobs;
+use super::gitops::fields::minimum_ruleset_for_application;
+use super::gitops::owners::DeployingObjects;
+use super::helm::chart::{ChartSource, LocalChart};
+use super::helm::chart_jobs::StandaloneChartPlanner;
 use super::helm::helm_invocation::HelmInvocation;
-use super::helm::helmfile::PlainReleases;
-use super::helm::job::{INSTALLERS, Job, drop_repeats, folder_of_job, mark_replaced, read_releases};
-use super::helm::loose_values::pair_with_charts;
-use super::helm::published::use_own_chart;
-use super::helm::random_keys::add_random_keys_of_overlays;
-use super::helm::renderer::Renderer;
-use super::kustomize::builds::{Builder, Found};
-use super::kustomize::built::{Built, Overlays};
-use super::kustomize::kustomization::Role;
-use super::kustomize::overlay::Overlay;
+use super::helm::helmfile::LiteralHelmfileReleases;
+use super::helm::job::{
+    CHART_INSTALLER_KINDS, HelmJob, drop_duplicate_environment_jobs, find_local_chart_folder,
+    flag_jobs_replaced_by_environments, read_jobs_from_gitops_object,
+};
+use super::helm::loose_values::pair_values_files_with_charts;
+use super::helm::published::replace_remote_chart_with_local_source;
+use super::helm::random_keys::record_random_secret_keys_of_overlays;
+use super::helm::renderer::HelmRenderer;
+use super::kustomize::builds::{DiscoveredInputs, OverlayBuilder};
+use super::kustomize::built::{BuiltOverlay, ProjectOverlays};
+use super::kustomize::kustomization::InputRole;
+use super::kustomize::overlay::KustomizeOverlay;
 use super::options::RenderOptions;
-use super::reach::overlays::OverlayReach;
-use super::reach::trail::Identities;
-use super::sources::find::Sources;
-use super::sources::paths::Named;
-use super::tools::command::Tools;
+use super::reach::overlays::OverlayChanges;
+use super::reach::trail::InputIdentities;
+use super::sources::find::ProjectSources;
+use super::sources::paths::ReadablePath;
+use super::tools::command::RenderTools;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::base_checkout::name_from_here;
-use crate::manifests::document::Document;
+use crate::manifests::base_checkout::make_relative_to_working_dir;
+use crate::manifests::document::ManifestDocument;
 use crate::manifests::set::ManifestSet;
 use crate::rules::ruleset::should_render_helmfiles;
 use crate::yaml::Diagnostic;
 
 /// The maximum depth of releases that install other releases, as in Argo CD's app of apps.
-const MAX_NESTING: usize = 4;
+const MAX_RELEASE_NESTING: usize = 4;
 
-pub(super) struct Run<'a> {
+pub(super) struct RenderRun<'a> {
     pub(super) options: &'a RenderOptions,
-    pub(super) renderer: Renderer<'a>,
+    pub(super) renderer: HelmRenderer<'a>,
     pub(super) plain: ManifestSet,
-    pub(super) overlays: Overlays,
-    charts: Vec<Chart>,
+    pub(super) overlays: ProjectOverlays,
+    charts: Vec<LocalChart>,
     pub(super) links_out: Vec<Diagnostic>,
     pub(super) has_sources: bool,
     /// The folders of the charts that releases install.
-    installed: BTreeSet<PathBuf>,
+    installed_chart_folders: BTreeSet<PathBuf>,
     /// The release objects that were handled at earlier nesting levels. They are skipped later, because an app of apps
     /// may list itself.
-    installers: HashSet<ObjectRef>,
+    handled_releases: HashSet<ObjectRef>,
     /// The kustomization files that are not built, but may still generate the values of a release.
-    unbuilt: Vec<Named>,
+    unbuilt_kustomizations: Vec<ReadablePath>,
     pub(super) inputs: BTreeSet<PathBuf>,
-    pub(super) helmfile_releases: PlainReleases,
+    pub(super) helmfile_releases: LiteralHelmfileReleases,
     /// The Helm jobs that are postponed. Each is rendered only if a change affects it or a related release.
-    pub(super) waiting: Vec<Job>,
-    pub(super) identities: Identities,
+    pub(super) postponed_jobs: Vec<HelmJob>,
+    pub(super) identities: InputIdentities,
     /// Caches, for each chart folder, true if the chart may define further releases.
-    installing: BTreeMap<PathBuf, bool>,
+    defines_releases_cache: BTreeMap<PathBuf, bool>,
 }
 
-impl<'a> Run<'a> {
+impl<'a> RenderRun<'a> {
     /// Reads and renders all sources, except for the Helm jobs that can be postponed.
-    pub(super) fn start(sources: Sources, options: &'a RenderOptions) -> Self {
-        let Sources {
+    pub(super) fn read_and_render(sources: ProjectSources, options: &'a RenderOptions) -> Self {
+        let ProjectSources {
             files,
             overlays,
-            inner,
+            included_overlays: inner,
             charts,
             public_chart_copies: copies,
             tool_files,
             errors,
             links_out,
-            absent,
+            has_missing_path: absent,
             ..
         } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
-        let tools = options.tools();
-        let builder = Builder {
+        let tools = options.create_tool_runner();
+        let builder = OverlayBuilder {
             tools: &tools,
             namespace: options.namespace.as_deref(),
             boundary: &options.boundary,
             changed: options.changed.as_deref(),
             wants_releases: options.allows_download,
-            is_off: options.is_off,
+            is_rendering_disabled: options.is_rendering_disabled,
         };
-        let (mut plain, mut built, overlays) = builder.build(Found { files, errors, outermost: overlays, inner });
-        plain.absent = absent;
-        add_random_keys_of_overlays(&mut built, &plain, &tools, options);
+        let (mut plain, mut built, overlays) =
+            builder.build_all_overlays(DiscoveredInputs { files, errors, outermost: overlays, inner });
+        plain.has_missing_path = absent;
+        record_random_secret_keys_of_overlays(&mut built, &plain, &tools, options);
         let mut run = Self {
             options,
-            renderer: Renderer::new(options, tools),
+            renderer: HelmRenderer::new(options, tools),
             plain,
-            unbuilt: list_kustomizations(overlays.skipped.iter().map(|overlay| &**overlay)),
+            unbuilt_kustomizations: list_kustomization_files(overlays.skipped.iter().map(|overlay| &**overlay)),
             overlays,
             charts: charts.clone(),
             links_out,
             has_sources,
-            installed: BTreeSet::new(),
-            installers: HashSet::new(),
+            installed_chart_folders: BTreeSet::new(),
+            handled_releases: HashSet::new(),
             inputs: BTreeSet::new(),
-            helmfile_releases: PlainReleases::default(),
-            waiting: Vec::new(),
-            identities: Identities::new(),
-            installing: BTreeMap::new(),
+            helmfile_releases: LiteralHelmfileReleases::default(),
+            postponed_jobs: Vec::new(),
+            identities: InputIdentities::new(),
+            defines_releases_cache: BTreeMap::new(),
         };
-        let helmfile_jobs = run.read_helmfiles(&tool_files);
-        run.mark_plain();
-        run.add_overlays(built);
+        let helmfile_jobs = run.read_helmfile_jobs(&tool_files);
+        run.mark_changed_plain_manifests();
+        run.add_built_overlays(built);
         // Releases are rendered first, so that a chart that a release installs is not also rendered with its defaults.
-        run.render(helmfile_jobs);
-        let next = run.render_nested(0);
-        let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
-        let declared_releases = run.installers.clone();
-        run.render_installing(&installing);
-        let next = run.render_nested(next);
-        let next = run.render_unreached(&installing, declared_releases, next);
-        run.render_others(&others, &copies, &tool_files);
-        run.render_stored();
-        run.render_nested(next);
-        run.renderer.finish_spared(&run.plain);
+        run.render_or_postpone_jobs(helmfile_jobs);
+        let next = run.render_nested_releases(0);
+        let (installing, others): (Vec<LocalChart>, Vec<LocalChart>) =
+            charts.into_iter().partition(LocalChart::may_render_gitops_releases);
+        let declared_releases = run.handled_releases.clone();
+        run.render_charts_that_define_releases(&installing);
+        let next = run.render_nested_releases(next);
+        let next = run.render_failed_charts_per_environment(&installing, declared_releases, next);
+        run.render_charts_without_releases(&others, &copies, &tool_files);
+        run.render_charts_outside_repository();
+        run.render_nested_releases(next);
+        run.renderer.finish_deferred_jobs(&run.plain);
         run
     }
 
     /// Returns the set of plain manifests, followed by the set of each rendering.
-    pub(super) fn sets(&self) -> impl Iterator<Item = &ManifestSet> {
+    pub(super) fn manifest_sets(&self) -> impl Iterator<Item = &ManifestSet> {
         std::iter::once(&self.plain).chain(self.renderer.renderings.iter().map(|(set, _)| set))
     }
 
     /// Renders the postponed jobs for which `is_wanted` is true. Returns false if there was no such job.
-    pub(super) fn render_waiting(&mut self, is_wanted: impl Fn(&Job, &Tools) -> bool) -> bool {
-        let jobs: Vec<Job> = self.waiting.extract_if(.., |job| is_wanted(job, &self.renderer.tools)).collect();
+    pub(super) fn render_postponed_jobs(&mut self, is_wanted: impl Fn(&HelmJob, &RenderTools) -> bool) -> bool {
+        let jobs: Vec<HelmJob> =
+            self.postponed_jobs.extract_if(.., |job| is_wanted(job, &self.renderer.tools)).collect();
         let (has_jobs, next) = (!jobs.is_empty(), self.renderer.renderings.len() + 1);
-        self.renderer.render(jobs);
-        self.render_nested(next);
+        self.renderer.render_jobs(jobs);
+        self.render_nested_releases(next);
         has_jobs
     }
 
-    fn read_helmfiles(&mut self, tool_files: &[PathBuf]) -> Vec<Job> {
+    fn read_helmfile_jobs(&mut self, tool_files: &[PathBuf]) -> Vec<HelmJob> {
         let options = self.options;
-        if options.is_off || !should_render_helmfiles(options.ruleset) {
+        if options.is_rendering_disabled || !should_render_helmfiles(options.ruleset) {
             return Vec::new();
         }
-        let mut jobs = self.helmfile_releases.read(self.plain.other_files.iter().chain(tool_files), &options.boundary);
+        let mut jobs = self
+            .helmfile_releases
+            .read_jobs_from_helmfiles(self.plain.other_files.iter().chain(tool_files), &options.boundary);
         for job in &mut jobs {
-            use_own_chart(&mut job.release, &self.charts, options);
-            self.installed.extend(folder_of_job(job).cloned());
+            replace_remote_chart_with_local_source(&mut job.release, &self.charts, options);
+            self.installed_chart_folders.extend(find_local_chart_folder(job).cloned());
             if let Some(changed) = &options.changed {
-                job.trail = changed.trace_job(job);
+                job.trail = changed.change_status_of_job(job);
                 // If two checkouts are compared, `identity` already shows whether the release's entry in the helmfile
                 // has changed.
-                job.trail.is_changed |= changed.are_named() && changed.has(Path::new(&*job.location.file));
-                job.trail.identity += &changed.shorten(Path::new(&*job.location.file));
+                job.trail.is_changed |=
+                    changed.are_named_by_user() && changed.is_path_changed(Path::new(&*job.location.file));
+                job.trail.identity += &changed.format_relative_to_checkout(Path::new(&*job.location.file));
             }
         }
         self.has_sources |= !jobs.is_empty();
         jobs
     }
 
-    fn mark_plain(&mut self) {
+    fn mark_changed_plain_manifests(&mut self) {
         let Some(changed) = &self.options.changed else { return };
         // Comparing only the plain manifests of two checkouts needs no marking, and there may be very many files.
-        let has_releases = INSTALLERS.iter().any(|kind| self.plain.documents_of_kind(kind).next().is_some());
-        if changed.are_named() || self.has_sources || has_releases {
+        let has_releases = CHART_INSTALLER_KINDS.iter().any(|kind| self.plain.documents_of_kind(kind).next().is_some());
+        if changed.are_named_by_user() || self.has_sources || has_releases {
             let mut files = BTreeMap::new();
-            self.plain.mark_reached(|Document { file, .. }| {
-                *files.entry(file.clone()).or_insert_with(|| changed.has(Path::new(&**file)))
+            self.plain.mark_affected_by_change(|ManifestDocument { file, .. }| {
+                *files.entry(file.clone()).or_insert_with(|| changed.is_path_changed(Path::new(&**file)))
             });
         }
     }
 
-    fn add_overlays(&mut self, built: Vec<Built>) {
+    fn add_built_overlays(&mut self, built: Vec<BuiltOverlay>) {
         let changed = self.options.changed.as_deref();
         for built in built {
-            let change_status = changed.map(|changed| changed.trace_overlay(&built.overlay)).unwrap_or_default();
-            let overlay_changes = changed.map(|changed| OverlayReach::new(changed, &built.overlay));
+            let change_status =
+                changed.map(|changed| changed.change_status_of_overlay(&built.overlay)).unwrap_or_default();
+            let overlay_changes = changed.map(|changed| OverlayChanges::new(changed, &built.overlay));
             self.identities.insert(change_status.identity.clone());
-            self.renderer.unrendered.extend(built.list_unrendered(
+            self.renderer.unrendered.extend(built.list_unrendered_parts(
                 &self.renderer.tools,
                 &change_status,
                 overlay_changes.as_ref(),
             ));
             let Ok(mut set) = built.result else { continue };
             if let Some(overlay_changes) = &overlay_changes {
-                set.mark_reached(|document| change_status.is_changed || overlay_changes.has_object(document));
+                set.mark_affected_by_change(|document| {
+                    change_status.is_changed || overlay_changes.affects_object(document)
+                });
             }
             self.renderer.renderings.push((set, change_status));
         }
@@ -191,211 +203,228 @@ impl<'a> Run<'a> {
 
     /// Renders the releases in the manifest sets from `first_set_index` on, and the releases that those install.
     /// Returns the index of the first set that was not searched.
-    fn render_nested(&mut self, mut first_set_index: usize) -> usize {
-        for _ in 0..=MAX_NESTING {
+    fn render_nested_releases(&mut self, mut first_set_index: usize) -> usize {
+        for _ in 0..=MAX_RELEASE_NESTING {
             let next = self.renderer.renderings.len() + 1;
-            self.render_releases(first_set_index);
+            self.render_releases_in_sets(first_set_index);
             first_set_index = next;
         }
         first_set_index
     }
 
     /// Renders the releases in the manifest sets from `first_set_index` on. The set of plain manifests has index 0.
-    fn render_releases(&mut self, first_set_index: usize) {
+    fn render_releases_in_sets(&mut self, first_set_index: usize) {
         let rendered = self.renderer.renderings.iter().map(|(set, _)| set);
         let sets: Vec<&ManifestSet> = std::iter::once(&self.plain).chain(rendered).collect();
-        let owners =
-            LazyCell::new(|| Owners::new(&sets, &self.overlays, &self.renderer.releases, &self.options.boundary));
+        let owners = LazyCell::new(|| {
+            DeployingObjects::new(&sets, &self.overlays, &self.renderer.releases, &self.options.boundary)
+        });
         let (mut jobs, mut names) = (Vec::new(), Vec::new());
         for set in sets.iter().skip(first_set_index) {
-            let documents = INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind));
-            for document in documents.filter(|document| !self.installers.contains(&document.name)) {
+            let documents = CHART_INSTALLER_KINDS.iter().flat_map(|kind| set.documents_of_kind(kind));
+            for document in documents.filter(|document| !self.handled_releases.contains(&document.name)) {
                 let nearest: Vec<&ManifestSet> = std::iter::once(*set).chain(sets.iter().copied()).collect();
                 names.push(document.name.clone());
-                for mut job in self.read_releases(document, set, &nearest) {
+                for mut job in self.read_release_jobs(document, set, &nearest) {
                     // If the ruleset is too old for this release's findings to fail a run, the chart must still be
                     // rendered with its defaults.
                     let is_assumed = job
                         .release
                         .invocation
                         .as_ref()
-                        .is_ok_and(|invocation| !invocation.caveats.stand_ins.is_empty());
+                        .is_ok_and(|invocation| !invocation.caveats.substitute_chart_assumptions.is_empty());
                     let since = if is_assumed {
-                        job.release.since
+                        job.release.minimum_ruleset
                     } else {
-                        set.since.max(ruleset_of_application(document.value()))
+                        set.since.max(minimum_ruleset_for_application(document.load_object()))
                     };
                     if since <= self.options.ruleset {
-                        self.installed.extend(folder_of_job(&job).cloned());
+                        self.installed_chart_folders.extend(find_local_chart_folder(&job).cloned());
                     }
                     if let Some(changed) = &self.options.changed {
-                        job.trail = changed.trace_release(&job, document, &nearest);
-                        if !changed.are_named() {
-                            job.trail.identity += &changed.name_place(&owners, document, set);
+                        job.trail = changed.change_status_of_release(&job, document, &nearest);
+                        if !changed.are_named_by_user() {
+                            job.trail.identity += &changed.format_deployer_chains(&owners, document, set);
                         }
                     }
                     jobs.push(job);
                 }
             }
         }
-        self.installers.extend(names);
-        self.render(jobs);
+        self.handled_releases.extend(names);
+        self.render_or_postpone_jobs(jobs);
     }
 
     /// Renders the charts that may define further releases. A chart that another of these charts installs is rendered
     /// only through that release.
-    fn render_installing(&mut self, charts: &[Chart]) {
-        let mut jobs = self.list_jobs(charts);
+    fn render_charts_that_define_releases(&mut self, charts: &[LocalChart]) {
+        let mut jobs = self.list_jobs_for_charts(charts);
         if jobs.len() > 1 {
-            self.renderer.run_helm(&jobs);
+            self.renderer.run_helm_and_cache_outputs(&jobs);
             let mut installed = BTreeSet::new();
             for job in &jobs {
-                let chart_folder = folder_of_job(job);
+                let chart_folder = find_local_chart_folder(job);
                 if chart_folder.is_none_or(|folder| installed.contains(folder)) {
                     continue;
                 }
-                let Ok(set) = self.renderer.read_rendering(job) else { continue };
-                for document in INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
-                    let releases = self.read_releases(document, &set, &[&set, &self.plain]);
+                let Ok(set) = self.renderer.parse_cached_rendering(job) else { continue };
+                for document in CHART_INSTALLER_KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
+                    let releases = self.read_release_jobs(document, &set, &[&set, &self.plain]);
                     installed.extend(
                         releases
                             .iter()
-                            .filter_map(folder_of_job)
+                            .filter_map(find_local_chart_folder)
                             .filter(|folder| Some(*folder) != chart_folder)
                             .cloned(),
                     );
                 }
             }
-            self.installed.extend(installed);
-            let wanted: Vec<PathBuf> = self.list_jobs(charts).iter().filter_map(folder_of_job).cloned().collect();
-            jobs.retain(|job| folder_of_job(job).is_some_and(|folder| wanted.contains(folder)));
+            self.installed_chart_folders.extend(installed);
+            let wanted: Vec<PathBuf> =
+                self.list_jobs_for_charts(charts).iter().filter_map(find_local_chart_folder).cloned().collect();
+            jobs.retain(|job| find_local_chart_folder(job).is_some_and(|folder| wanted.contains(folder)));
         }
         let mut expanded_jobs = Vec::new();
         for job in jobs {
-            let is_in_settings = self.options.charts.iter().any(|(folder, _)| folder_of_job(&job) == Some(folder));
+            let is_in_settings =
+                self.options.charts.iter().any(|(folder, _)| find_local_chart_folder(&job) == Some(folder));
             if is_in_settings || job.release.invocation.as_ref().is_ok_and(|invocation| !invocation.values.is_empty()) {
                 expanded_jobs.push(job);
             } else {
-                expanded_jobs.extend(job.list_environments(!self.options.follows_deployments()));
+                expanded_jobs
+                    .extend(job.list_jobs_for_app_of_apps_environments(!self.options.judges_only_deployed_manifests()));
             }
         }
-        self.render(expanded_jobs);
+        self.render_or_postpone_jobs(expanded_jobs);
     }
 
     /// Renders each chart whose releases all failed with the values files of its environments, as is needed if a script
     /// gives a bootstrap chart its values. Of the releases seen so far, only `declared_releases` keep another release
     /// of the same name from being rendered. Returns the index of the next manifest set.
-    fn render_unreached(
+    fn render_failed_charts_per_environment(
         &mut self,
-        charts: &[Chart],
+        charts: &[LocalChart],
         declared_releases: HashSet<ObjectRef>,
         next_set_index: usize,
     ) -> usize {
         let mut jobs = Vec::new();
-        for chart in charts.iter().filter(|chart| self.renderer.failed.contains(&chart.folder.real)) {
+        for chart in charts.iter().filter(|chart| self.renderer.failed_chart_folders.contains(&chart.folder.canonical))
+        {
             let mut rendered = self.renderer.renderings.iter().filter_map(|(set, _)| set.origin()?.chart.as_ref());
-            if rendered.all(|folder| folder.real != chart.folder.real) {
+            if rendered.all(|folder| folder.canonical != chart.folder.canonical) {
                 let invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
-                jobs.extend(Job::of_chart(chart, invocation).list_environments(false));
+                jobs.extend(
+                    HelmJob::for_standalone_chart(chart, invocation).list_jobs_for_app_of_apps_environments(false),
+                );
             }
         }
-        jobs.retain(|job| job.release.since.is_some());
-        let guessed = std::mem::replace(&mut self.installers, declared_releases);
-        self.render(jobs);
-        let next_set_index = self.render_nested(next_set_index);
-        self.installers = guessed;
+        jobs.retain(|job| job.release.minimum_ruleset.is_some());
+        let guessed = std::mem::replace(&mut self.handled_releases, declared_releases);
+        self.render_or_postpone_jobs(jobs);
+        let next_set_index = self.render_nested_releases(next_set_index);
+        self.handled_releases = guessed;
         next_set_index
     }
 
     /// Renders the charts that define no releases, and the `copies` of public charts for which a values file was found.
-    fn render_others(&mut self, charts: &[Chart], copies: &[Chart], tool_files: &[PathBuf]) {
+    fn render_charts_without_releases(&mut self, charts: &[LocalChart], copies: &[LocalChart], tool_files: &[PathBuf]) {
         let files = [self.plain.other_files.as_slice(), tool_files].concat();
-        let pairs = pair_with_charts(&files, &self.inputs, &[charts, copies].concat(), &self.options.boundary);
-        let choice = ChartJobs { options: self.options, installed: &self.installed };
+        let pairs =
+            pair_values_files_with_charts(&files, &self.inputs, &[charts, copies].concat(), &self.options.boundary);
+        let choice =
+            StandaloneChartPlanner { options: self.options, installed_chart_folders: &self.installed_chart_folders };
         let mut jobs = Vec::new();
-        for chart in charts.iter().chain(copies.iter().filter(|copy| pairs.contains_key(&copy.folder.real))) {
+        for chart in charts.iter().chain(copies.iter().filter(|copy| pairs.contains_key(&copy.folder.canonical))) {
             // A release is better evidence than guessed values files, even if the ruleset does not count the release
             // yet.
-            if self.inputs.contains(&chart.folder.real) {
-                jobs.extend(choice.list(std::slice::from_ref(chart)));
+            if self.inputs.contains(&chart.folder.canonical) {
+                jobs.extend(choice.list_jobs_with_given_values(std::slice::from_ref(chart)));
             } else {
-                jobs.extend(choice.list_with_environments(chart, &pairs));
+                jobs.extend(choice.list_jobs_with_guessed_environments(chart, &pairs));
             }
         }
-        self.render(jobs);
+        self.render_or_postpone_jobs(jobs);
     }
 
     /// Renders the `--charts` charts outside the repository that plimsoll.toml configures, either without values files
     /// or with a values file of this run.
-    fn render_stored(&mut self) {
+    fn render_charts_outside_repository(&mut self) {
         let options = self.options;
-        let mut folders = options.store.list_newest_folders();
+        let mut folders = options.store.list_folders_of_newest_charts();
         folders.retain(|folder| {
-            let mut entries = options.charts.iter().filter(|(chart, _)| *chart == folder.real);
-            !options.boundary.holds(&folder.real)
-                && entries
-                    .any(|(_, values)| values.files.is_empty() || values.files.iter().any(|file| self.has_read(file)))
+            let mut entries = options.charts.iter().filter(|(chart, _)| *chart == folder.canonical);
+            !options.boundary.allows_canonical_path(&folder.canonical)
+                && entries.any(|(_, values)| {
+                    values.files.is_empty() || values.files.iter().any(|file| self.is_values_file_among_inputs(file))
+                })
         });
-        let charts: Vec<Chart> = folders.into_iter().map(Chart::read).collect();
-        self.render(self.list_jobs(&charts));
+        let charts: Vec<LocalChart> = folders.into_iter().map(LocalChart::from_folder).collect();
+        self.render_or_postpone_jobs(self.list_jobs_for_charts(&charts));
     }
 
-    fn has_read(&self, values_file: &Path) -> bool {
-        let name = name_from_here(values_file);
-        self.plain.other_files.iter().any(|file| name_from_here(file) == name)
+    fn is_values_file_among_inputs(&self, values_file: &Path) -> bool {
+        let name = make_relative_to_working_dir(values_file);
+        self.plain.other_files.iter().any(|file| make_relative_to_working_dir(file) == name)
     }
 
-    fn list_jobs(&self, charts: &[Chart]) -> Vec<Job> {
-        ChartJobs { options: self.options, installed: &self.installed }.list(charts)
+    fn list_jobs_for_charts(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
+        StandaloneChartPlanner { options: self.options, installed_chart_folders: &self.installed_chart_folders }
+            .list_jobs_with_given_values(charts)
     }
 
-    fn render(&mut self, mut jobs: Vec<Job>) {
-        drop_repeats(&mut jobs);
-        mark_replaced(&mut jobs);
+    fn render_or_postpone_jobs(&mut self, mut jobs: Vec<HelmJob>) {
+        drop_duplicate_environment_jobs(&mut jobs);
+        flag_jobs_replaced_by_environments(&mut jobs);
         self.inputs.extend(
-            jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).flat_map(HelmInvocation::inputs),
+            jobs.iter()
+                .filter_map(|job| job.release.invocation.as_ref().ok())
+                .flat_map(HelmInvocation::list_input_paths),
         );
         if let Some(changed) = &self.options.changed {
             for job in &mut jobs {
                 if job.release.installer.is_none() {
-                    job.trail = changed.trace_job(job);
+                    job.trail = changed.change_status_of_job(job);
                 }
                 self.identities.insert(job.trail.identity.clone());
             }
             if !self.options.renders_all {
-                self.waiting.extend(jobs.extract_if(.., |job| !may_make_releases(job, &mut self.installing)));
+                self.postponed_jobs.extend(
+                    jobs.extract_if(.., |job| !may_define_nested_releases(job, &mut self.defines_releases_cache)),
+                );
             }
         }
-        self.renderer.render(jobs);
+        self.renderer.render_jobs(jobs);
     }
 
-    fn read_releases(&self, document: &Document, set: &ManifestSet, sets: &[&ManifestSet]) -> Vec<Job> {
-        let mut jobs = read_releases(document, set, sets, &self.options.boundary, &self.unbuilt);
+    fn read_release_jobs(&self, document: &ManifestDocument, set: &ManifestSet, sets: &[&ManifestSet]) -> Vec<HelmJob> {
+        let mut jobs =
+            read_jobs_from_gitops_object(document, set, sets, &self.options.boundary, &self.unbuilt_kustomizations);
         for job in &mut jobs {
-            use_own_chart(&mut job.release, &self.charts, self.options);
+            replace_remote_chart_with_local_source(&mut job.release, &self.charts, self.options);
         }
         jobs
     }
 }
 
-fn list_kustomizations<'a>(overlays: impl Iterator<Item = &'a Overlay>) -> Vec<Named> {
-    let inputs = overlays.flat_map(|overlay| &overlay.scan.inputs).filter(|input| input.role == Role::Kustomization);
-    let by_path: BTreeMap<&PathBuf, &Named> = inputs.map(|input| (&input.file.real, &input.file)).collect();
+fn list_kustomization_files<'a>(overlays: impl Iterator<Item = &'a KustomizeOverlay>) -> Vec<ReadablePath> {
+    let inputs =
+        overlays.flat_map(|overlay| &overlay.scan.inputs).filter(|input| input.role == InputRole::Kustomization);
+    let by_path: BTreeMap<&PathBuf, &ReadablePath> = inputs.map(|input| (&input.file.canonical, &input.file)).collect();
     by_path.into_values().cloned().collect()
 }
 
 /// Returns true if the chart of a job may define further releases, which only rendering can confirm. `cache` stores the
 /// result for each chart folder.
-fn may_make_releases(job: &Job, cache: &mut BTreeMap<PathBuf, bool>) -> bool {
+fn may_define_nested_releases(job: &HelmJob, cache: &mut BTreeMap<PathBuf, bool>) -> bool {
     let has_source = |text: String| text.contains("repoURL") || text.contains("sourceRef");
-    let may_install = |folder: Named| {
-        folder.join("values.yaml").and_then(|file| file.read()).is_some_and(has_source)
-            || Chart::read(folder).may_install()
+    let may_install = |folder: ReadablePath| {
+        folder.join_existing("values.yaml").and_then(|file| file.read_text()).is_some_and(has_source)
+            || LocalChart::from_folder(folder).may_render_gitops_releases()
     };
-    let chart = job.release.chart.as_ref().and_then(ChartSource::local);
+    let chart = job.release.chart.as_ref().and_then(ChartSource::as_local);
     chart.is_some_and(|chart| {
         *cache
-            .entry(chart.folder.real.clone())
-            .or_insert_with(|| chart.list_local_folders().into_iter().any(may_install))
-    }) || job.release.invocation.as_ref().is_ok_and(|invocation| has_source(invocation.read_values()))
+            .entry(chart.folder.canonical.clone())
+            .or_insert_with(|| chart.list_own_and_local_dependency_folders().into_iter().any(may_install))
+    }) || job.release.invocation.as_ref().is_ok_and(|invocation| has_source(invocation.read_values_as_text()))
 }

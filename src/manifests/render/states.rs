@@ -4,84 +4,88 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use super::helm::job::{Job, folder_of_job, is_external, list_remote_charts};
+use super::helm::job::{HelmJob, find_local_chart_folder, lacks_local_chart_invocation, list_remote_charts};
 use super::options::RenderOptions;
 use super::project::Project;
-use super::reach::neighbours::{Neighbours, SharedFacts};
-use super::reach::trail::Identities;
-use super::run::Run;
-use super::sources::find::Sources;
-use super::survey::Survey;
-use super::tools::command::Tools;
-use crate::manifests::document::Document;
+use super::reach::neighbours::{CrossSetFacts, RelatedReleases};
+use super::reach::trail::InputIdentities;
+use super::run::RenderRun;
+use super::sources::find::ProjectSources;
+use super::survey::UnrenderedRedisSurvey;
+use super::tools::command::RenderTools;
+use crate::manifests::document::ManifestDocument;
 
 /// Reads and renders the sources, and records the inputs that may contain a Redis which no rendering shows.
-pub(crate) fn read_project(sources: Sources, options: &RenderOptions) -> Project {
-    let survey = Survey::new(&sources);
-    let mut run = Run::start(sources, options);
+pub(crate) fn read_project(sources: ProjectSources, options: &RenderOptions) -> Project {
+    let survey = UnrenderedRedisSurvey::new(&sources);
+    let mut run = RenderRun::read_and_render(sources, options);
     if options.changed.is_some() {
-        render_for_named(&mut run);
+        render_releases_affected_by_named_files(&mut run);
     }
-    let mut project = run.finish(None);
-    survey.add_to(&mut project, options);
-    project.unjudged.all.retain(|input| !input.is_unchanged());
+    let mut project = run.into_project(None);
+    survey.add_results_to_project(&mut project, options);
+    project.unjudged.all.retain(|input| !input.is_unaffected_by_change());
     project
 }
 
 /// Reads and renders the new and the old checkout of a project, and returns the projects in that order.
-pub(crate) fn read_both(
-    sources: [Sources; 2],
+pub(crate) fn read_new_and_old_project(
+    sources: [ProjectSources; 2],
     new_options: &RenderOptions,
     mut old_options: RenderOptions,
 ) -> [Project; 2] {
-    let [new_survey, old_survey] = sources.each_ref().map(Survey::new);
+    let [new_survey, old_survey] = sources.each_ref().map(UnrenderedRedisSurvey::new);
     let [new_sources, old_sources] = sources;
-    let mut new = Run::start(new_sources, new_options);
+    let mut new = RenderRun::read_and_render(new_sources, new_options);
     // `helm dependency build` writes charts that are not in git, so the old checkout takes them from the new one.
     let rendered =
-        new.renderer.releases.iter().filter_map(|release| Some(&release.invocation.local_chart()?.folder.real));
-    let charts: BTreeSet<_> = rendered.chain(new.waiting.iter().filter_map(folder_of_job)).cloned().collect();
-    old_options.store.add_dependencies(charts);
-    let mut old = Run::start(old_sources, &old_options);
-    let [new_identities, old_identities] = render_for_both(&mut new, &mut old);
-    new.render_waiting(fails_at_once);
-    for job in &new.waiting {
-        new.renderer.name_missing_dependency(job);
+        new.renderer.releases.iter().filter_map(|release| Some(&release.invocation.local_chart()?.folder.canonical));
+    let charts: BTreeSet<_> =
+        rendered.chain(new.postponed_jobs.iter().filter_map(find_local_chart_folder)).cloned().collect();
+    old_options.store.add_vendored_dependencies(charts);
+    let mut old = RenderRun::read_and_render(old_sources, &old_options);
+    let [new_identities, old_identities] = render_releases_affected_in_both_checkouts(&mut new, &mut old);
+    new.render_postponed_jobs(is_known_to_be_unrenderable);
+    for job in &new.postponed_jobs {
+        new.renderer.report_missing_redis_dependency(job);
     }
-    let (mut new, mut old) = (new.finish(Some(&old_identities)), old.finish(Some(&new_identities)));
-    new_survey.add_to(&mut new, new_options);
-    old_survey.add_to(&mut old, &old_options);
+    let (mut new, mut old) = (new.into_project(Some(&old_identities)), old.into_project(Some(&new_identities)));
+    new_survey.add_results_to_project(&mut new, new_options);
+    old_survey.add_results_to_project(&mut old, &old_options);
     [new, old]
 }
 
-fn render_for_named(run: &mut Run) {
+fn render_releases_affected_by_named_files(run: &mut RenderRun) {
     let folders = loop {
-        while render_reached(run, None) {}
-        let facts = gather_facts(run, false);
-        let neighbours = Neighbours::between(&facts, &SharedFacts::default());
-        if !run.render_waiting(|job, _| neighbours.has(job)) {
-            break facts.folders;
+        while render_affected_jobs(run, None) {}
+        let facts = collect_cross_set_facts(run, false);
+        let neighbours = RelatedReleases::from_differing_facts(&facts, &CrossSetFacts::default());
+        if !run.render_postponed_jobs(|job, _| neighbours.includes_job(job)) {
+            break facts.deployed_folders;
         }
     };
-    let is_deployed = |document: &Document| {
+    let is_deployed = |document: &ManifestDocument| {
         folders.iter().any(|folder| fs::canonicalize(&*document.file).is_ok_and(|file| file.starts_with(folder)))
     };
     for set in run.renderer.renderings.iter_mut().map(|(set, _)| set).chain([&mut run.plain]) {
-        set.mark_reached(is_deployed);
+        set.mark_affected_by_change(is_deployed);
     }
 }
 
 /// Renders the affected and related releases of both checkouts. Returns the input identities of the new checkout, then
 /// of the old.
-fn render_for_both(new: &mut Run, old: &mut Run) -> [Identities; 2] {
+fn render_releases_affected_in_both_checkouts(new: &mut RenderRun, old: &mut RenderRun) -> [InputIdentities; 2] {
     loop {
         let (new_identities, old_identities) = (new.identities.clone(), old.identities.clone());
-        let mut has_rendered = render_reached(new, Some(&old_identities));
-        has_rendered |= render_reached(old, Some(&new_identities));
-        if !has_rendered && !new.waiting.is_empty() {
-            let neighbours = Neighbours::between(&gather_facts(new, true), &gather_facts(old, true));
-            has_rendered |= new.render_waiting(|job, _| neighbours.has(job));
-            has_rendered |= old.render_waiting(|job, _| neighbours.has(job));
+        let mut has_rendered = render_affected_jobs(new, Some(&old_identities));
+        has_rendered |= render_affected_jobs(old, Some(&new_identities));
+        if !has_rendered && !new.postponed_jobs.is_empty() {
+            let neighbours = RelatedReleases::from_differing_facts(
+                &collect_cross_set_facts(new, true),
+                &collect_cross_set_facts(old, true),
+            );
+            has_rendered |= new.render_postponed_jobs(|job, _| neighbours.includes_job(job));
+            has_rendered |= old.render_postponed_jobs(|job, _| neighbours.includes_job(job));
         }
         if !has_rendered {
             return [new_identities, old_identities];
@@ -91,28 +95,31 @@ fn render_for_both(new: &mut Run, old: &mut Run) -> [Identities; 2] {
 
 /// Renders the postponed jobs that a change affects, and marks the objects of affected renderings. Returns false if no
 /// job was rendered.
-fn render_reached(run: &mut Run, other_checkout: Option<&Identities>) -> bool {
-    let has_rendered = run.render_waiting(|job, _| job.trail.is_reached(other_checkout));
-    for (set, _) in
-        run.renderer.renderings.iter_mut().filter(|(_, change_status)| change_status.is_reached(other_checkout))
+fn render_affected_jobs(run: &mut RenderRun, other_checkout: Option<&InputIdentities>) -> bool {
+    let has_rendered = run.render_postponed_jobs(|job, _| job.trail.is_affected_by_change(other_checkout));
+    for (set, _) in run
+        .renderer
+        .renderings
+        .iter_mut()
+        .filter(|(_, change_status)| change_status.is_affected_by_change(other_checkout))
     {
-        set.mark_reached(|_| true);
+        set.mark_affected_by_change(|_| true);
     }
     has_rendered
 }
 
-fn gather_facts(run: &Run, is_compared: bool) -> SharedFacts {
-    let mut facts = SharedFacts::default();
-    for set in run.sets() {
-        facts.add(set, is_compared, &run.options.boundary);
+fn collect_cross_set_facts(run: &RenderRun, is_compared: bool) -> CrossSetFacts {
+    let mut facts = CrossSetFacts::default();
+    for set in run.manifest_sets() {
+        facts.add_manifest_set(set, is_compared, &run.options.boundary);
     }
     facts
 }
 
 /// Returns true if a job is known to be unrenderable without running Helm or downloading a chart.
-fn fails_at_once(job: &Job, tools: &Tools) -> bool {
+fn is_known_to_be_unrenderable(job: &HelmJob, tools: &RenderTools) -> bool {
     job.release.invocation.is_err()
-        || (is_external(job)
+        || (lacks_local_chart_invocation(job)
             && !tools.allows_download
-            && list_remote_charts(job).iter().any(|chart| tools.pull(chart).is_err()))
+            && list_remote_charts(job).iter().any(|chart| tools.find_or_download_chart(chart).is_err()))
 }

@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::obstacle::Obstacle;
-use super::reach::trail::Trail;
-use super::sources::signs::Sign;
+use super::obstacle::RenderError;
+use super::reach::trail::ChangeStatus;
+use super::sources::signs::RedisLikelihood;
 use crate::manifests::unjudged_inputs::{MessageLevel, RedisEvidence, UnjudgedCause, UnjudgedInput, UnjudgedInputs};
 use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Location};
 
-pub(super) const PART_TITLE: &str = "a part of the overlay";
+pub(super) const OVERLAY_PART_TITLE: &str = "a part of the overlay";
 
 /// An overlay, chart or release that could not be rendered.
-pub(super) struct Unrendered {
+pub(super) struct UnrenderedInput {
     /// The name in messages, such as `the overlay` or `HelmRelease queue/redis`.
     pub(super) title: String,
     pub(super) location: Location,
-    pub(super) sign: Sign,
-    pub(super) obstacle: Obstacle,
+    pub(super) redis_likelihood: RedisLikelihood,
+    pub(super) obstacle: RenderError,
     /// The advice for a failure that different chart values may fix.
     pub(super) advice: Option<String>,
     /// True for a release whose chart is not in the repository.
@@ -29,26 +29,26 @@ pub(super) struct Unrendered {
     /// The first ruleset under which this input can fail a run; `None` if that follows from the evidence for Redis
     /// alone.
     pub(super) since: Option<Ruleset>,
-    pub(super) trail: Trail,
+    pub(super) change_status: ChangeStatus,
 }
 
 /// Converts unrendered inputs to `UnjudgedInputs`. Inputs that lack the same tool and have the same first ruleset share
 /// one message.
-pub(super) fn list_unrendered(mut inputs_to_report: Vec<Unrendered>) -> UnjudgedInputs {
+pub(super) fn convert_to_unjudged_inputs(mut inputs_to_report: Vec<UnrenderedInput>) -> UnjudgedInputs {
     // Several overlays may lack the same part, which is reported only once.
     let mut parts = HashSet::new();
     inputs_to_report.retain(|unrendered| {
-        unrendered.title != PART_TITLE
+        unrendered.title != OVERLAY_PART_TITLE
             || parts.insert((
                 unrendered.location.file.clone(),
                 unrendered.obstacle.clone(),
-                unrendered.sign.is_likely(),
+                unrendered.redis_likelihood.is_server_likely(),
             ))
     });
     inputs_to_report.sort_by_key(|unrendered| unrendered.since);
     let mut inputs = UnjudgedInputs::default();
     for same_ruleset in inputs_to_report.chunk_by(|first, second| first.since == second.since) {
-        let mut added = fold_by_tool(same_ruleset);
+        let mut added = group_messages_by_missing_tool(same_ruleset);
         added.sort_by_key(|input| input.level != MessageLevel::Error);
         for mut input in added {
             if input.level == MessageLevel::Error && input.since > Ruleset::FIRST {
@@ -60,82 +60,92 @@ pub(super) fn list_unrendered(mut inputs_to_report: Vec<Unrendered>) -> Unjudged
     inputs
 }
 
-fn fold_by_tool(unrendered_inputs: &[Unrendered]) -> Vec<UnjudgedInput> {
+fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<UnjudgedInput> {
     let mut inputs = Vec::new();
-    let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
+    let mut by_tool: BTreeMap<&str, Vec<&UnrenderedInput>> = BTreeMap::new();
     for unrendered in unrendered_inputs {
         match unrendered.obstacle {
-            Obstacle::MissingTool(tool) if unrendered.is_related() => {
+            RenderError::MissingTool(tool) if unrendered.may_involve_redis() => {
                 by_tool.entry(tool).or_default().push(unrendered);
-                if unrendered.is_reported_singly() {
-                    inputs.push(UnjudgedInput { level: MessageLevel::Folded, ..unrendered.to_input(0) });
+                if unrendered.is_reported_separately() {
+                    inputs.push(UnjudgedInput { level: MessageLevel::Folded, ..unrendered.to_unjudged_input(0) });
                 }
             }
-            Obstacle::MissingTool(_) => {}
+            RenderError::MissingTool(_) => {}
             // A repository has many releases, and most have nothing to do with Redis.
-            _ if unrendered.is_expected() && !unrendered.is_related() => {}
-            _ => inputs.push(unrendered.to_input(0)),
+            _ if unrendered.is_expected_external_chart_failure() && !unrendered.may_involve_redis() => {}
+            _ => inputs.push(unrendered.to_unjudged_input(0)),
         }
     }
     for lacking_tool in by_tool.into_values() {
-        if let Some(worst) =
-            lacking_tool.iter().rev().max_by_key(|unrendered| (unrendered.sign.is_likely(), unrendered.sign))
+        if let Some(worst) = lacking_tool
+            .iter()
+            .rev()
+            .max_by_key(|unrendered| (unrendered.redis_likelihood.is_server_likely(), unrendered.redis_likelihood))
         {
-            let mut line = worst.to_input(lacking_tool.len() - 1);
-            line.is_reported &= !worst.is_reported_singly();
+            let mut line = worst.to_unjudged_input(lacking_tool.len() - 1);
+            line.is_reported &= !worst.is_reported_separately();
             inputs.push(line);
         }
     }
     inputs
 }
 
-impl Unrendered {
+impl UnrenderedInput {
     /// Returns the record for an overlay, or a part of an overlay, that could not be rendered.
-    pub(super) fn new(title: &str, location: Location, sign: Sign, obstacle: Obstacle, trail: Trail) -> Self {
-        let is_client = sign == Sign::Mention;
+    pub(super) fn new(
+        title: &str,
+        location: Location,
+        sign: RedisLikelihood,
+        obstacle: RenderError,
+        trail: ChangeStatus,
+    ) -> Self {
+        let is_client = sign == RedisLikelihood::Mention;
         Self {
             title: title.to_owned(),
             location,
-            sign,
+            redis_likelihood: sign,
             obstacle,
             advice: None,
             is_external: false,
             has_chart: false,
             is_client,
             since: None,
-            trail,
+            change_status: trail,
         }
     }
 
     /// Converts this input to an `UnjudgedInput`. `more_count` is the number of further inputs that its message stands
     /// for.
-    fn to_input(&self, more_count: usize) -> UnjudgedInput {
-        let evidence = match self.sign {
-            Sign::Server | Sign::Implied | Sign::ImpliedMention => RedisEvidence::Server,
-            Sign::Mention if self.is_client && more_count == 0 => RedisEvidence::Client,
-            Sign::Mention => RedisEvidence::Mention,
-            Sign::Faint | Sign::Absent => RedisEvidence::Absent,
+    fn to_unjudged_input(&self, more_count: usize) -> UnjudgedInput {
+        let evidence = match self.redis_likelihood {
+            RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
+                RedisEvidence::Server
+            }
+            RedisLikelihood::Mention if self.is_client && more_count == 0 => RedisEvidence::Client,
+            RedisLikelihood::Mention => RedisEvidence::Mention,
+            RedisLikelihood::Faint | RedisLikelihood::Absent => RedisEvidence::Absent,
         };
         let level = match evidence {
-            RedisEvidence::Server if self.is_error() => MessageLevel::Error,
+            RedisEvidence::Server if self.should_fail_run() => MessageLevel::Error,
             RedisEvidence::Server => MessageLevel::Warning,
             RedisEvidence::Mention | RedisEvidence::Client => MessageLevel::Note,
             RedisEvidence::Absent => MessageLevel::Skipped,
         };
         let cause = match self.obstacle {
-            Obstacle::MissingTool(_) => UnjudgedCause::NeedsTool,
-            Obstacle::Download(_) => UnjudgedCause::NeedsDownload,
-            Obstacle::Unsupported(_) | Obstacle::Outside(_) => UnjudgedCause::Unsupported,
-            Obstacle::Failed(_) | Obstacle::MissingSource(_) => UnjudgedCause::Failed,
+            RenderError::MissingTool(_) => UnjudgedCause::NeedsTool,
+            RenderError::NeedsDownload(_) => UnjudgedCause::NeedsDownload,
+            RenderError::Unsupported(_) | RenderError::OutsideBoundary(_) => UnjudgedCause::Unsupported,
+            RenderError::Failed(_) | RenderError::MissingSource(_) => UnjudgedCause::Failed,
         };
         let since = match self.since {
             Some(since) => since,
-            None if self.sign == Sign::Implied => Ruleset::V0_3,
+            None if self.redis_likelihood == RedisLikelihood::Implied => Ruleset::V0_3,
             None => Ruleset::FIRST,
         };
-        let is_reported = self.sign.is_likely() || self.is_reported_singly();
+        let is_reported = self.redis_likelihood.is_server_likely() || self.is_reported_separately();
         UnjudgedInput {
-            diagnostic: self.describe(more_count),
+            diagnostic: self.to_diagnostic(more_count),
             evidence,
             cause,
             since,
@@ -147,50 +157,54 @@ impl Unrendered {
         }
     }
 
-    fn is_related(&self) -> bool {
-        self.sign >= Sign::Implied
+    fn may_involve_redis(&self) -> bool {
+        self.redis_likelihood >= RedisLikelihood::Implied
     }
 
     /// Returns true if reports list this input separately, even if it shares a message with others or only mentions
     /// Redis.
-    fn is_reported_singly(&self) -> bool {
-        self.since.is_none() && self.is_related() && !self.is_error()
+    fn is_reported_separately(&self) -> bool {
+        self.since.is_none() && self.may_involve_redis() && !self.should_fail_run()
     }
 
     /// Returns true for a release with an external chart that can't be rendered offline. That is normal, like a
     /// resource of an unsupported operator.
-    fn is_expected(&self) -> bool {
-        self.is_external && !matches!(self.obstacle, Obstacle::MissingTool(_) | Obstacle::Failed(_))
+    fn is_expected_external_chart_failure(&self) -> bool {
+        self.is_external && !matches!(self.obstacle, RenderError::MissingTool(_) | RenderError::Failed(_))
     }
 
-    fn is_error(&self) -> bool {
-        self.sign == Sign::Server && !self.is_expected()
+    fn should_fail_run(&self) -> bool {
+        self.redis_likelihood == RedisLikelihood::Server && !self.is_expected_external_chart_failure()
     }
 
-    fn describe(&self, more_count: usize) -> Diagnostic {
+    fn to_diagnostic(&self, more_count: usize) -> Diagnostic {
         let (reason, help) = match &self.obstacle {
-            Obstacle::MissingTool(tool) => (format!("{tool} was not found on PATH"), Some("install it")),
-            Obstacle::Download(subject) if subject.starts_with("chart ") => {
+            RenderError::MissingTool(tool) => (format!("{tool} was not found on PATH"), Some("install it")),
+            RenderError::NeedsDownload(subject) if subject.starts_with("chart ") => {
                 (format!("{subject} must be downloaded"), Some("pass --allow-download or --charts DIR"))
             }
-            Obstacle::Download(subject) => (format!("{subject} must be downloaded"), Some("pass --allow-download")),
-            Obstacle::MissingSource(source) => {
+            RenderError::NeedsDownload(subject) => {
+                (format!("{subject} must be downloaded"), Some("pass --allow-download"))
+            }
+            RenderError::MissingSource(source) => {
                 (format!("{source} is not among the files"), Some("name its file too, and pass --allow-download"))
             }
-            Obstacle::Outside(subject) => (
+            RenderError::OutsideBoundary(subject) => (
                 format!("{subject} leads out of the repository"),
                 Some("name that folder on the command line too; without git, name the top of the project"),
             ),
-            Obstacle::Unsupported(reason) => {
+            RenderError::Unsupported(reason) => {
                 (reason.clone(), self.advice.as_deref().or(Some("pipe its rendering to `plimsoll check -`")))
             }
-            Obstacle::Failed(reason) => (reason.clone(), self.advice.as_deref()),
+            RenderError::Failed(reason) => (reason.clone(), self.advice.as_deref()),
         };
         let more = if more_count == 0 { String::new() } else { format!(" (and {more_count} more)") };
-        let verdict = match self.sign {
-            Sign::Server | Sign::Implied | Sign::ImpliedMention => "may run Redis and is not judged",
-            Sign::Mention => "mentions Redis and is not judged",
-            Sign::Faint | Sign::Absent => "shows no sign of Redis and is skipped",
+        let verdict = match self.redis_likelihood {
+            RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
+                "may run Redis and is not judged"
+            }
+            RedisLikelihood::Mention => "mentions Redis and is not judged",
+            RedisLikelihood::Faint | RedisLikelihood::Absent => "shows no sign of Redis and is skipped",
         };
         let message = format!("{}{more} {verdict}: {reason}", self.title);
         let diagnostic = Diagnostic { message, help: help.map(str::to_owned), ..Diagnostic::default() };
@@ -203,13 +217,13 @@ mod tests {
     use super::*;
     use crate::yaml::{Position, Span};
 
-    fn unrendered_without_helm(title: &str, sign: Sign, since: Option<Ruleset>) -> Unrendered {
-        Unrendered {
-            trail: Trail::default(),
+    fn unrendered_without_helm(title: &str, sign: RedisLikelihood, since: Option<Ruleset>) -> UnrenderedInput {
+        UnrenderedInput {
+            change_status: ChangeStatus::default(),
             title: title.to_owned(),
-            location: Location { file: "apps.yaml".into(), span: Span::at(Position::START) },
-            sign,
-            obstacle: Obstacle::MissingTool("helm"),
+            location: Location { file: "apps.yaml".into(), span: Span::empty_at(Position::START) },
+            redis_likelihood: sign,
+            obstacle: RenderError::MissingTool("helm"),
             advice: None,
             is_external: false,
             has_chart: false,
@@ -220,24 +234,25 @@ mod tests {
 
     #[test]
     fn groups_releases_that_lack_one_tool_but_reports_each() {
-        let inputs = list_unrendered(vec![
-            unrendered_without_helm("a", Sign::Implied, None),
-            unrendered_without_helm("b", Sign::Mention, None),
+        let inputs = convert_to_unjudged_inputs(vec![
+            unrendered_without_helm("a", RedisLikelihood::Implied, None),
+            unrendered_without_helm("b", RedisLikelihood::Mention, None),
         ]);
         let lines = inputs.list_messages(&[MessageLevel::Note, MessageLevel::Warning]);
         assert!(matches!(&*lines, [line] if line.message.starts_with("a (and 1 more)")), "{lines:?}");
-        let rulesets: Vec<Ruleset> = inputs.list_passed_over().iter().map(|input| input.since).collect();
+        let rulesets: Vec<Ruleset> =
+            inputs.list_reported_inputs_except_errors().iter().map(|input| input.since).collect();
         assert_eq!(rulesets, [Ruleset::FIRST, Ruleset::V0_3]);
     }
 
     #[test]
     fn does_not_fail_on_a_server_of_a_later_ruleset() {
         let later = Ruleset((0, 5));
-        let inputs = list_unrendered(vec![
-            unrendered_without_helm("a", Sign::Server, Some(later)),
-            unrendered_without_helm("b", Sign::Server, None),
+        let inputs = convert_to_unjudged_inputs(vec![
+            unrendered_without_helm("a", RedisLikelihood::Server, Some(later)),
+            unrendered_without_helm("b", RedisLikelihood::Server, None),
         ]);
         assert!(matches!(&*inputs.list_messages(&[MessageLevel::Error]), [line] if line.message.starts_with("b may")));
-        assert!(matches!(&*inputs.list_passed_over(), [input] if input.since == later));
+        assert!(matches!(&*inputs.list_reported_inputs_except_errors(), [input] if input.since == later));
     }
 }

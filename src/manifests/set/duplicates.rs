@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use crate::kubernetes::{ObjectRef, has_redis_keyword};
-use crate::manifests::document::Document;
+use crate::manifests::document::ManifestDocument;
 use crate::manifests::keep::may_be_redis;
 use crate::manifests::name_index::NameIndex;
 use crate::yaml::Diagnostic;
@@ -12,19 +12,19 @@ use crate::yaml::Diagnostic;
 /// Returns warnings about objects that are defined more than once in one folder. The files of a folder are applied
 /// together, or are two environments of one application, so every definition is still judged. The same name in two
 /// folders belongs to another cluster or environment.
-pub(super) fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
-    let same_named = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
-    let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
+pub(super) fn find_duplicate_definitions(documents: &[ManifestDocument], by_name: &NameIndex) -> Vec<Diagnostic> {
+    let same_named = by_name.find_positions_with_duplicate_hash().into_iter().filter_map(|index| documents.get(index));
+    let mut last: HashMap<(&str, &ObjectRef), &ManifestDocument> = HashMap::new();
     let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
     for document in same_named.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
-        match last.entry((folder(&document.file), &document.name)) {
+        match last.entry((parent_folder_of_path(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
             Entry::Occupied(winner) => {
                 let (name, file, line) = (&document.name, &winner.get().file, winner.get().line);
                 let message =
                     format!("{name} is defined again at {file}:{line}; applied together, only that one counts");
-                let list = if concerns_server(document) { &mut repeats } else { &mut unrelated };
-                list.push(document.diagnostic(message));
+                let list = if is_related_to_redis(document) { &mut repeats } else { &mut unrelated };
+                list.push(document.make_diagnostic_at_start(message));
             }
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<D
 }
 
 /// Returns true for a Redis workload, and for an object that seems to belong to one.
-fn concerns_server(document: &Document) -> bool {
+fn is_related_to_redis(document: &ManifestDocument) -> bool {
     let Some(object) = document.value.get() else { return has_redis_keyword(document.name.name.as_bytes()) };
     has_redis_keyword(document.name.name.as_bytes())
         || may_be_redis(object)
@@ -47,6 +47,6 @@ fn concerns_server(document: &Document) -> bool {
 }
 
 /// Returns the parent folder of a file path; an empty string if the path has no `/`.
-pub(in crate::manifests) fn folder(file: &str) -> &str {
+pub(in crate::manifests) fn parent_folder_of_path(file: &str) -> &str {
     file.rsplit_once('/').map_or("", |(folder, _)| folder)
 }

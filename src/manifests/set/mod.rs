@@ -10,19 +10,19 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use self::duplicates::find_repeats;
-pub(super) use self::duplicates::folder;
-use super::assumption::Assumption;
-use super::definitions::drop_schemas;
-use super::document::Document;
-use super::keep::{RedisPods, choose};
-use super::labels::namespace_labels;
-use super::lists::Lists;
-use super::name_index::{NameIndex, NamesakeIndex};
+use self::duplicates::find_duplicate_definitions;
+pub(super) use self::duplicates::parent_folder_of_path;
+use super::assumption::RenderAssumption;
+use super::definitions::drop_crd_schemas;
+use super::document::ManifestDocument;
+use super::keep::{RedisPodLabels, choose_object_retention};
+use super::labels::read_namespace_name_and_labels;
+use super::lists::ObjectsByNamespace;
+use super::name_index::{DuplicateNameIndex, NameIndex};
 use super::read::Manifests;
-use super::render::Origin;
-use super::unjudged::{Unjudged, find_unjudged_owners};
-use super::unseen::Unseen;
+use super::render::RenderingOrigin;
+use super::unjudged::{UnjudgedObject, find_owners_of_unsupported_operators};
+use super::unseen::UnseenClusterObjects;
 use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
 use crate::policy::Labels;
 use crate::rules::Ruleset;
@@ -41,21 +41,21 @@ pub(crate) struct ManifestSet {
     /// The errors for files and documents that could not be read.
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// The number of leading `diagnostics` that concern documents which may contain Redis.
-    pub(crate) unread_redis: usize,
+    pub(crate) unread_redis_count: usize,
     /// The messages that don't fail a run, such as for a duplicate key or an assumed namespace.
     pub(crate) notes: Vec<Diagnostic>,
     /// The objects that may run Redis, but are skipped or judged under another API version.
-    pub(crate) unjudged: Vec<Unjudged>,
+    pub(crate) unjudged: Vec<UnjudgedObject>,
     /// The warnings about objects that are defined more than once in one folder.
-    pub(crate) repeats: Vec<Diagnostic>,
+    pub(crate) duplicate_warnings: Vec<Diagnostic>,
     /// The files that contain no Kubernetes object.
     pub(crate) other_files: Vec<PathBuf>,
     /// The number of Kubernetes objects that were read.
-    pub(crate) objects: usize,
+    pub(crate) object_count: usize,
     /// True if a path that the user named does not exist or can't be read.
-    pub(crate) absent: bool,
+    pub(crate) has_missing_path: bool,
     /// The assumptions that were made for a rendering, which may not be true in the cluster.
-    pub(super) assumptions: Vec<Assumption>,
+    pub(super) assumptions: Vec<RenderAssumption>,
     /// True if the set was rendered without one of its inputs, so any object may be missing.
     pub(super) is_partial: bool,
     /// The first ruleset under which this rendering can fail a run; `None` if every ruleset can.
@@ -63,60 +63,64 @@ pub(crate) struct ManifestSet {
     /// The facts about the rendering that apply to all of its workloads.
     pub(super) facts: RenderingFacts,
     pub(crate) caveats: Vec<Caveat>,
-    documents: Vec<Document>,
+    documents: Vec<ManifestDocument>,
     /// The documents by name. Several documents share a name if several folders contain the same application.
     by_name: NameIndex,
-    namesakes: NamesakeIndex,
+    namesakes: DuplicateNameIndex,
     /// The indices into `documents` for each kind, in ascending order.
     by_kind: HashMap<String, Vec<usize>>,
     /// The kinds and namespaces that were not read from a cluster; `None` for manifests, which are taken as complete.
-    unseen: Option<Unseen>,
+    unseen: Option<UnseenClusterObjects>,
     /// The objects of each kind, grouped by namespace on first use.
-    lists: HashMap<&'static Kind, OnceLock<Lists>>,
+    lists: HashMap<&'static Kind, OnceLock<ObjectsByNamespace>>,
     clients: OnceLock<ClientIndex>,
     /// The indices of the Services that may select a Redis, by namespace.
-    services: OnceLock<HashMap<String, Vec<usize>>>,
+    redis_services: OnceLock<HashMap<String, Vec<usize>>>,
     /// The inputs of a rendering; `None` for plain manifests.
-    origin: Option<Arc<Origin>>,
+    origin: Option<Arc<RenderingOrigin>>,
 }
 
 impl ManifestSet {
     /// Reads files and folders, and standard input for `-`. Objects without a namespace get `default_namespace`.
-    pub(crate) fn read(paths: &[PathBuf], default_namespace: Option<&str>) -> Self {
-        Self::new(Manifests::read_chosen(paths, choose), default_namespace)
+    pub(crate) fn read_paths(paths: &[PathBuf], default_namespace: Option<&str>) -> Self {
+        Self::new(Manifests::read_with_retention(paths, choose_object_retention), default_namespace)
     }
 
     /// Builds a set from documents that were already read.
-    pub(crate) fn of_documents(documents: Vec<Document>) -> Self {
-        Self::index(Manifests { documents, ..Manifests::default() })
+    pub(crate) fn from_documents(documents: Vec<ManifestDocument>) -> Self {
+        Self::build_indexes(Manifests { documents, ..Manifests::default() })
     }
 
     fn new(mut manifests: Manifests, default_namespace: Option<&str>) -> Self {
-        manifests.fill_namespaces(default_namespace);
-        Self::index(manifests)
+        manifests.fill_missing_namespaces(default_namespace);
+        Self::build_indexes(manifests)
     }
 
-    fn index(mut manifests: Manifests) -> Self {
+    fn build_indexes(mut manifests: Manifests) -> Self {
         let notes = manifests.take_notes();
-        manifests.documents.iter_mut().for_each(Document::unfold_plan);
+        manifests.documents.iter_mut().for_each(ManifestDocument::expand_plan_into_pod_template);
         let Manifests {
             documents,
             mut diagnostics,
-            unread_redis,
+            unread_redis_count: unread_redis,
             unjudged,
             other_files,
-            objects,
+            object_count: objects,
             has_missing_path: absent,
             ..
         } = manifests;
         let (redis_diagnostics, others) = diagnostics.split_at_mut(unread_redis);
         for diagnostics in [redis_diagnostics, others] {
-            diagnostics.sort_by(|first, second| place_of(first).cmp(&place_of(second)));
+            diagnostics.sort_by(|first, second| file_and_line_of(first).cmp(&file_and_line_of(second)));
         }
         let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
-        let repeats = find_repeats(&documents, &by_name);
-        let shared = by_name.find_shared().into_iter().filter_map(|index| Some((index, documents.get(index)?)));
-        let namesakes = NamesakeIndex::new(shared.map(|(index, document)| (index, &document.name, &*document.file)));
+        let repeats = find_duplicate_definitions(&documents, &by_name);
+        let shared = by_name
+            .find_positions_with_duplicate_hash()
+            .into_iter()
+            .filter_map(|index| Some((index, documents.get(index)?)));
+        let namesakes =
+            DuplicateNameIndex::new(shared.map(|(index, document)| (index, &document.name, &*document.file)));
         let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
         for (index, document) in documents.iter().enumerate() {
             match by_kind.get_mut(&document.name.kind) {
@@ -127,13 +131,13 @@ impl ManifestSet {
         let lists = Kind::all().iter().chain([&Kind::REDIS_CANDIDATES]).map(|kind| (kind, OnceLock::new())).collect();
         Self {
             diagnostics,
-            unread_redis,
+            unread_redis_count: unread_redis,
             notes,
             unjudged,
-            repeats,
+            duplicate_warnings: repeats,
             other_files,
-            objects,
-            absent,
+            object_count: objects,
+            has_missing_path: absent,
             assumptions: Vec::new(),
             is_partial: false,
             since: None,
@@ -145,25 +149,30 @@ impl ManifestSet {
             by_kind,
             unseen: None,
             clients: OnceLock::new(),
-            services: OnceLock::new(),
+            redis_services: OnceLock::new(),
             lists,
             origin: None,
         }
     }
 
     /// Reads the files that a folder search found. `errors` are the errors of that search.
-    pub(super) fn read_listed(files: &[PathBuf], errors: Vec<Diagnostic>, default_namespace: Option<&str>) -> Self {
+    pub(super) fn read_found_files(
+        files: &[PathBuf],
+        errors: Vec<Diagnostic>,
+        default_namespace: Option<&str>,
+    ) -> Self {
         Self::new(
-            Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, Some(choose)),
+            Manifests { diagnostics: errors, ..Manifests::default() }
+                .read_and_append_files(files, Some(choose_object_retention)),
             default_namespace,
         )
     }
 
     /// Parses the output of Kustomize or Helm. The user never sees that output, so messages point at the chart, overlay
     /// or release instead.
-    pub(super) fn of_rendering(text: &str, origin: Origin, default_namespace: Option<&str>) -> Self {
+    pub(super) fn from_rendered_output(text: &str, origin: RenderingOrigin, default_namespace: Option<&str>) -> Self {
         let anchor = origin.anchor();
-        let mut manifests = Manifests::parse(&anchor.file, &drop_schemas(text));
+        let mut manifests = Manifests::parse(&anchor.file, &drop_crd_schemas(text));
         manifests.documents.iter_mut().for_each(|document| document.line = anchor.span.start.line);
         manifests.unjudged.iter_mut().for_each(|unjudged| unjudged.line = anchor.span.start.line);
         for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
@@ -173,11 +182,11 @@ impl ManifestSet {
     }
 
     /// Returns the file of the overlay, release or chart that this set was rendered from; `None` for plain manifests.
-    pub(crate) fn anchor_file(&self) -> Option<&str> {
+    pub(crate) fn rendering_source_file(&self) -> Option<&str> {
         Some(&self.origin.as_ref()?.anchor().file)
     }
 
-    pub(super) fn origin(&self) -> Option<&Arc<Origin>> {
+    pub(super) fn origin(&self) -> Option<&Arc<RenderingOrigin>> {
         self.origin.as_ref()
     }
 
@@ -185,27 +194,30 @@ impl ManifestSet {
     /// only some.
     pub(crate) fn into_manifests(self) -> Manifests {
         let notes = self.list_notes();
-        let Self { documents, diagnostics, unjudged, objects, .. } = self;
-        Manifests { documents, diagnostics, notes, unjudged, objects, ..Manifests::default() }
+        let Self { documents, diagnostics, unjudged, object_count: objects, .. } = self;
+        Manifests { documents, diagnostics, notes, unjudged, object_count: objects, ..Manifests::default() }
     }
 
     /// Returns the documents of a kind, in file order.
-    pub(super) fn documents_of_kind(&self, kind: &str) -> impl Iterator<Item = &Document> + use<'_> {
+    pub(super) fn documents_of_kind(&self, kind: &str) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
         let indices = self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice);
         indices.iter().filter_map(|index| self.documents.get(*index))
     }
 
     /// Lists the Services that may select a Redis Pod. Other Services are not parsed again.
-    pub(super) fn services(&self) -> impl Iterator<Item = &Document> {
-        let pods = RedisPods::of(self.candidates());
-        self.documents_of_kind("Service").filter(move |service| pods.may_concern(service))
+    pub(super) fn redis_services(&self) -> impl Iterator<Item = &ManifestDocument> {
+        let pods = RedisPodLabels::from_workloads(self.redis_candidate_documents());
+        self.documents_of_kind("Service").filter(move |service| pods.may_be_affected_by_service(service))
     }
 
     /// Lists the Services in `namespace` that may select a Redis Pod.
-    pub(super) fn services_in(&self, namespace: &str) -> impl Iterator<Item = &Document> + use<'_> {
-        let by_namespace = self.services.get_or_init(|| {
+    pub(super) fn redis_services_in_namespace(
+        &self,
+        namespace: &str,
+    ) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
+        let by_namespace = self.redis_services.get_or_init(|| {
             let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
-            for service in self.services() {
+            for service in self.redis_services() {
                 indices.entry(service.name.namespace.clone()).or_default().extend(self.id_of(service).map(|id| id.0));
             }
             indices
@@ -214,39 +226,52 @@ impl ManifestSet {
     }
 
     /// Builds a set from the `kept` objects of a cluster. `object_count` is the number of all objects that were read.
-    pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, object_count: usize, unseen: Unseen) -> Self {
-        Self::of_cluster_documents(kept.into_iter().map(Document::of_cluster).collect(), object_count, unseen)
+    pub(crate) fn from_cluster_objects(
+        kept: Vec<Arc<Value>>,
+        object_count: usize,
+        unseen: UnseenClusterObjects,
+    ) -> Self {
+        Self::from_cluster_documents(
+            kept.into_iter().map(ManifestDocument::from_cluster_object).collect(),
+            object_count,
+            unseen,
+        )
     }
 
     /// Builds a set from the documents of a cluster, which may be stored as serialized JSON to save memory.
-    pub(crate) fn of_cluster_documents(documents: Vec<Document>, object_count: usize, unseen: Unseen) -> Self {
-        let unjudged = find_unjudged_owners(documents.iter().map(Document::peek));
-        let set = Self::index(Manifests { documents, unjudged, object_count, ..Manifests::default() });
+    pub(crate) fn from_cluster_documents(
+        documents: Vec<ManifestDocument>,
+        object_count: usize,
+        unseen: UnseenClusterObjects,
+    ) -> Self {
+        let unjudged =
+            find_owners_of_unsupported_operators(documents.iter().map(ManifestDocument::load_object_without_caching));
+        let set = Self::build_indexes(Manifests { documents, unjudged, object_count, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
     /// Marks the documents for which `is_affected` is true as affected by a change. Documents that are already marked
     /// stay marked.
-    pub(super) fn mark_reached(&mut self, mut is_affected: impl FnMut(&Document) -> bool) {
-        for document in self.documents.iter_mut().filter(|document| !document.is_reached) {
-            document.is_reached = is_affected(document);
+    pub(super) fn mark_affected_by_change(&mut self, mut is_affected: impl FnMut(&ManifestDocument) -> bool) {
+        for document in self.documents.iter_mut().filter(|document| !document.is_affected_by_change) {
+            document.is_affected_by_change = is_affected(document);
         }
     }
 
     /// Frees the parsed JSON of the objects that are also stored in serialized form. They are parsed again on demand.
-    pub(crate) fn forget_trees(&mut self) {
-        self.documents.iter_mut().for_each(Document::forget_tree);
-        self.lists.values_mut().filter_map(OnceLock::get_mut).for_each(Lists::forget_trees);
+    pub(crate) fn free_parsed_json(&mut self) {
+        self.documents.iter_mut().for_each(ManifestDocument::free_parsed_object);
+        self.lists.values_mut().filter_map(OnceLock::get_mut).for_each(ObjectsByNamespace::free_parsed_objects);
     }
 
     /// Treats the set as a dump of a cluster. If the dump has no object of a kind, objects of that kind are unknown
     /// instead of absent.
-    pub(crate) fn into_saved(self) -> Self {
+    pub(crate) fn into_cluster_dump(self) -> Self {
         let saved: BTreeSet<&Kind> = self.documents.iter().filter_map(|document| Kind::of(&document.name)).collect();
         // ResourceQuotas still count as absent: most namespaces have none, and a dump does not record an empty kind.
         let missing = Kind::all().iter().filter(|kind| !saved.contains(kind) && **kind != Kind::RESOURCE_QUOTA);
         let kinds = missing.map(|kind| (kind, format!("no {} were saved", kind.plural))).collect();
-        Self { unseen: Some(Unseen { kinds, namespaces: Vec::new() }), ..self }
+        Self { unseen: Some(UnseenClusterObjects { kinds, namespaces: Vec::new() }), ..self }
     }
 
     /// Lists the namespaces of all objects in the set.
@@ -256,54 +281,57 @@ impl ManifestSet {
     }
 
     /// Returns true if the objects come from a cluster, and not from the user's manifest files.
-    pub(crate) fn is_of_cluster(&self) -> bool {
+    pub(crate) fn is_from_cluster(&self) -> bool {
         self.unseen.is_some()
     }
 
     /// Returns all objects of a kind, in file order.
-    pub(crate) fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Value> {
-        self.documents_of_kind(kind).map(|document| &**document.value()).filter(|object| !object.is_null())
+    pub(crate) fn objects_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Value> {
+        self.documents_of_kind(kind).map(|document| &**document.load_object()).filter(|object| !object.is_null())
     }
 
     /// Lists the Pods that may run Redis. Other Pods are not parsed again.
     pub(crate) fn redis_pods(&self) -> impl Iterator<Item = &Arc<Value>> {
-        self.candidates().filter(|document| document.name.kind == "Pod").map(Document::value)
+        self.redis_candidate_documents()
+            .filter(|document| document.name.kind == "Pod")
+            .map(ManifestDocument::load_object)
     }
 
     /// Returns the labels of each Namespace among the manifests, which a policy may select by.
-    pub(crate) fn namespaces(&self) -> BTreeMap<String, Labels> {
-        self.of_kind("Namespace").filter_map(namespace_labels).collect()
+    pub(crate) fn labels_by_namespace(&self) -> BTreeMap<String, Labels> {
+        self.objects_of_kind("Namespace").filter_map(read_namespace_name_and_labels).collect()
     }
 
     /// Returns the workloads and operator resources that may run Redis. Their parsed JSON was kept in memory.
-    pub(super) fn candidates(&self) -> impl Iterator<Item = &Document> {
-        let kept = self.documents.iter().filter(|document| document.is_kept());
+    pub(super) fn redis_candidate_documents(&self) -> impl Iterator<Item = &ManifestDocument> {
+        let kept = self.documents.iter().filter(|document| document.is_object_in_memory());
         kept.filter(|document| {
             Kind::of(&document.name).is_some_and(|kind| kind.template.is_some() || kind.is_operator_resource())
         })
     }
 
     /// Returns all documents with this name.
-    pub(super) fn named(&self, name: &ObjectRef) -> impl Iterator<Item = &Document> {
-        let alike = self.by_name.find_candidates(name).filter_map(|index| self.documents.get(index));
+    pub(super) fn documents_named(&self, name: &ObjectRef) -> impl Iterator<Item = &ManifestDocument> {
+        let alike = self.by_name.find_positions_by_name_hash(name).filter_map(|index| self.documents.get(index));
         alike.filter(move |document| document.name == *name)
     }
 
     /// Returns the document with this name that is nearest to `file` in the folder tree. On a tie, the last document
     /// wins.
-    pub(super) fn find_nearest(&self, name: &ObjectRef, file: &str) -> Option<&Document> {
-        let mut named = self.named(name);
+    pub(super) fn find_document_nearest_to_file(&self, name: &ObjectRef, file: &str) -> Option<&ManifestDocument> {
+        let mut named = self.documents_named(name);
         let first = named.next()?;
         if named.next().is_none() {
             return Some(first);
         }
-        let mut near = self.namesakes.find_near(name, file).filter_map(|index| self.documents.get(index));
+        let mut near =
+            self.namesakes.find_positions_nearest_to_file(name, file).filter_map(|index| self.documents.get(index));
         near.find(|document| document.name == *name)
     }
 
     /// Returns the ID of the first document with this name.
-    pub(crate) fn find_position(&self, name: &ObjectRef) -> Option<DocumentId> {
-        self.id_of(self.named(name).next()?)
+    pub(crate) fn find_first_document_id(&self, name: &ObjectRef) -> Option<DocumentId> {
+        self.id_of(self.documents_named(name).next()?)
     }
 }
 
@@ -319,33 +347,33 @@ impl ManifestSet {
     }
 
     /// Returns a new set with the same documents and origin, for a comparison with this set.
-    pub(crate) fn copy(&self) -> Self {
+    pub(crate) fn clone_documents_and_origin(&self) -> Self {
         let (assumptions, facts, origin) = (self.assumptions.clone(), self.facts.clone(), self.origin.clone());
         let Self { is_partial, since, .. } = *self;
-        Self { assumptions, is_partial, since, facts, origin, ..Self::of_documents(self.documents.clone()) }
+        Self { assumptions, is_partial, since, facts, origin, ..Self::from_documents(self.documents.clone()) }
     }
 
     /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.
-    pub(crate) fn find_base(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
-        self.origin.as_ref()?.find_base(rendered)
+    pub(crate) fn find_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
+        self.origin.as_ref()?.find_base_resource(rendered)
     }
 
-    pub(crate) fn document(&self, id: DocumentId) -> Option<&Document> {
+    pub(crate) fn document(&self, id: DocumentId) -> Option<&ManifestDocument> {
         self.documents.get(id.0)
     }
 
     /// Lists all objects with their names.
     pub(crate) fn list_objects(&self) -> impl Iterator<Item = (&ObjectRef, &Arc<Value>)> {
-        self.documents.iter().map(|document| (&document.name, document.value()))
+        self.documents.iter().map(|document| (&document.name, document.load_object()))
     }
 
-    pub(crate) fn documents(&self) -> &[Document] {
+    pub(crate) fn documents(&self) -> &[ManifestDocument] {
         &self.documents
     }
 
-    pub(super) fn id_of(&self, document: &Document) -> Option<DocumentId> {
+    pub(super) fn id_of(&self, document: &ManifestDocument) -> Option<DocumentId> {
         let offset = std::ptr::from_ref(document).addr().checked_sub(self.documents.as_ptr().addr())?;
-        Some(offset / size_of::<Document>()).filter(|index| *index < self.documents.len()).map(DocumentId)
+        Some(offset / size_of::<ManifestDocument>()).filter(|index| *index < self.documents.len()).map(DocumentId)
     }
 
     pub(crate) fn ids_of_kind(&self, kind: &str) -> impl Iterator<Item = DocumentId> {
@@ -353,9 +381,9 @@ impl ManifestSet {
     }
 
     /// Replaces a document's object with `object`, which must have the same name. Returns the previous object.
-    pub(crate) fn replace(&mut self, id: DocumentId, object: Arc<Value>) -> Option<Arc<Value>> {
+    pub(crate) fn replace_object(&mut self, id: DocumentId, object: Arc<Value>) -> Option<Arc<Value>> {
         let document = self.documents.get_mut(id.0)?;
-        let old = Arc::clone(document.value());
+        let old = Arc::clone(document.load_object());
         document.value = OnceLock::from(object);
         document.client = None;
         for kind in Kind::of(&document.name).into_iter().chain([&Kind::REDIS_CANDIDATES]) {
@@ -365,6 +393,6 @@ impl ManifestSet {
     }
 }
 
-fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
+fn file_and_line_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
     (diagnostic.file.as_deref(), diagnostic.span.map(|span| span.start.line))
 }

@@ -1,7 +1,7 @@
 //! The messages about the files and objects of a `ManifestSet` that could not be read or are not judged.
 
 use super::ManifestSet;
-use crate::manifests::unjudged::{Reason, Unjudged, name_unjudged};
+use crate::manifests::unjudged::{UnjudgedObject, UnjudgedReason, describe_unjudged_objects};
 use crate::manifests::unjudged_inputs::{RedisEvidence, UnjudgedCause, UnjudgedInput};
 use crate::policy::{self};
 use crate::rules::Ruleset;
@@ -15,48 +15,55 @@ impl ManifestSet {
 
     /// Removes and returns the unreadable documents and unjudged objects that no change affects. Also drops the notes
     /// about unaffected files.
-    pub(in crate::manifests) fn take_unchanged(
+    pub(in crate::manifests) fn take_unjudged_unaffected_by_change(
         &mut self,
         is_file_affected: impl Fn(&str) -> bool,
     ) -> Vec<UnjudgedInput> {
-        let (reached, unchanged) = std::mem::take(&mut self.unjudged).into_iter().partition(|object: &Unjudged| {
-            let rendered = self.origin.iter().flat_map(|_| &self.documents);
-            let matching = rendered
-                .filter(|document| document.name.kind == object.name.kind && document.name.name == object.name.name);
-            matching.map(|document| document.is_reached).max().unwrap_or_else(|| is_file_affected(&object.file))
-        });
+        let (reached, unchanged) =
+            std::mem::take(&mut self.unjudged).into_iter().partition(|object: &UnjudgedObject| {
+                let rendered = self.origin.iter().flat_map(|_| &self.documents);
+                let matching = rendered.filter(|document| {
+                    document.name.kind == object.name.kind && document.name.name == object.name.name
+                });
+                matching
+                    .map(|document| document.is_affected_by_change)
+                    .max()
+                    .unwrap_or_else(|| is_file_affected(&object.file))
+            });
         self.unjudged = unchanged;
-        let mut inputs = self.list_passed_over();
+        let mut inputs = self.list_unjudged_objects();
         self.unjudged = reached;
         let is_kept = |note: &Diagnostic| note.file.as_deref().is_none_or(&is_file_affected);
-        let unread_redis = std::mem::take(&mut self.unread_redis);
+        let unread_redis = std::mem::take(&mut self.unread_redis_count);
         for (index, unread) in std::mem::take(&mut self.diagnostics).into_iter().enumerate() {
             if is_kept(&unread) {
-                self.unread_redis += usize::from(index < unread_redis);
+                self.unread_redis_count += usize::from(index < unread_redis);
                 self.diagnostics.push(unread);
             } else {
                 let evidence = if index < unread_redis { RedisEvidence::Server } else { RedisEvidence::Absent };
                 inputs.push(UnjudgedInput {
                     evidence,
                     cause: UnjudgedCause::Failed,
-                    ..UnjudgedInput::unsupported(unread, Ruleset::FIRST)
+                    ..UnjudgedInput::for_unsupported_server(unread, Ruleset::FIRST)
                 });
             }
         }
-        self.repeats.retain(is_kept);
+        self.duplicate_warnings.retain(is_kept);
         self.notes.retain(is_kept);
         self.caveats.retain(|caveat| is_kept(&caveat.note));
         inputs
     }
 
     /// Lists the objects that may run Redis and are not judged.
-    pub(crate) fn list_passed_over(&self) -> Vec<UnjudgedInput> {
+    pub(crate) fn list_unjudged_objects(&self) -> Vec<UnjudgedInput> {
         let mut inputs = Vec::new();
-        for object in self.unjudged.iter().filter(|object| object.is_passed_over()) {
-            let since = if let Reason::Operator(since) = object.reason { since } else { Ruleset::FIRST };
-            let evidence = if object.is_server() { RedisEvidence::Server } else { RedisEvidence::Mention };
-            for diagnostic in name_unjudged(std::slice::from_ref(object)) {
-                inputs.push(UnjudgedInput { evidence, ..UnjudgedInput::unsupported(diagnostic, since) });
+        for object in self.unjudged.iter().filter(|object| object.is_skipped_entirely()) {
+            let since =
+                if let UnjudgedReason::UnsupportedOperator(since) = object.reason { since } else { Ruleset::FIRST };
+            let evidence =
+                if object.is_skipped_redis_server() { RedisEvidence::Server } else { RedisEvidence::Mention };
+            for diagnostic in describe_unjudged_objects(std::slice::from_ref(object)) {
+                inputs.push(UnjudgedInput { evidence, ..UnjudgedInput::for_unsupported_server(diagnostic, since) });
             }
         }
         inputs
@@ -64,15 +71,18 @@ impl ManifestSet {
 
     /// Removes and returns the unjudged objects and unreadable Redis documents of a rendering that has a minimum
     /// ruleset, so that they fail no run under an earlier ruleset.
-    pub(in crate::manifests) fn take_dated_inputs(&mut self) -> Vec<UnjudgedInput> {
+    pub(in crate::manifests) fn take_inputs_gated_by_ruleset(&mut self) -> Vec<UnjudgedInput> {
         let Some(since) = self.since else { return Vec::new() };
         let mut inputs = Vec::new();
-        for input in self.list_passed_over() {
-            inputs.push(UnjudgedInput::unsupported(input.diagnostic, since.max(input.since)));
+        for input in self.list_unjudged_objects() {
+            inputs.push(UnjudgedInput::for_unsupported_server(input.diagnostic, since.max(input.since)));
         }
-        self.unjudged.retain(|object| !object.is_passed_over());
-        for unread in self.diagnostics.drain(..std::mem::take(&mut self.unread_redis)) {
-            inputs.push(UnjudgedInput { cause: UnjudgedCause::Failed, ..UnjudgedInput::unsupported(unread, since) });
+        self.unjudged.retain(|object| !object.is_skipped_entirely());
+        for unread in self.diagnostics.drain(..std::mem::take(&mut self.unread_redis_count)) {
+            inputs.push(UnjudgedInput {
+                cause: UnjudgedCause::Failed,
+                ..UnjudgedInput::for_unsupported_server(unread, since)
+            });
         }
         self.notes.append(&mut self.diagnostics);
         inputs
@@ -80,11 +90,12 @@ impl ManifestSet {
 
     /// Returns a warning for each Plimsoll object, such as a policy, among the manifests. Such objects have no effect
     /// there, which is easy to miss.
-    pub(crate) fn find_own_objects(&self) -> Vec<Diagnostic> {
+    pub(crate) fn warn_about_plimsoll_objects(&self) -> Vec<Diagnostic> {
         let mut diagnostics = Vec::new();
         for document in self.documents.iter().filter(|document| document.name.group() == policy::GROUP) {
             let help = "`check` and `try` take it by --policy, `policy impact` as its first file";
-            diagnostics.push(document.diagnostic(format!("{} does not count here: {help}", document.name)));
+            diagnostics
+                .push(document.make_diagnostic_at_start(format!("{} does not count here: {help}", document.name)));
         }
         diagnostics
     }

@@ -3,4 +3,4 @@
 mod operator;
 mod read;
 
-pub(super) use self::operator::Dragonfly;
+pub(super) use self::operator::DragonflyOperator;

@@ -5,47 +5,50 @@ use serde_json::{Value, json};
 use super::read;
 use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::operators::expansion::Expansion;
-use crate::operators::field::Field;
-use crate::operators::operator::{Operator, pick};
-use crate::operators::resource::Resource;
+use crate::operators::field::ResourceField;
+use crate::operators::operator::{ResourceOperator, copy_named_members};
+use crate::operators::resource::OperatorResource;
 
-pub(in crate::operators) struct Dragonfly;
+pub(in crate::operators) struct DragonflyOperator;
 
-impl Operator for Dragonfly {
-    fn group(&self) -> &'static str {
+impl ResourceOperator for DragonflyOperator {
+    fn api_group(&self) -> &'static str {
         "dragonflydb.io"
     }
 
-    fn expand(&self, resource: &Resource) -> Expansion {
-        read::expand(resource)
+    fn expand_into_components(&self, resource: &OperatorResource) -> Expansion {
+        read::expand_into_components(resource)
     }
 
     /// Searches all owner references, since Dragonfly's operator does not set `controller: true` on its reference.
-    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
+    fn find_owning_resource(&self, child: &Value) -> Option<ObjectRef> {
         let namespace = text_at(child, "/metadata/namespace");
         let mut owners = array_at(child, "/metadata/ownerReferences").iter().map(|owner| {
             ObjectRef::new(text_at(owner, "/apiVersion"), text_at(owner, "/kind"), namespace, text_at(owner, "/name"))
         });
-        owners.find(|owner| owner.group() == self.group())
+        owners.find(|owner| owner.group() == self.api_group())
     }
 
-    fn keys_without_rollout(&self) -> &'static [&'static str] {
+    fn spec_keys_that_cause_no_rollout(&self) -> &'static [&'static str] {
         &[]
     }
 
-    fn restart_patch(&self, _: &Value, stamp: &Value) -> Value {
+    fn build_pod_restart_patch(&self, _: &Value, stamp: &Value) -> Value {
         json!({"spec": {"nodeSelector": stamp}})
     }
 
-    fn value_fields(&self, _: &Value, _: &str, _: &str) -> Vec<Field> {
+    fn list_fields_for_container_path(&self, _: &Value, _: &str, _: &str) -> Vec<ResourceField> {
         Vec::new()
     }
 
-    fn directive_fields(&self, _: &Value, _: &str, _: &str) -> Vec<Field> {
+    fn list_fields_for_directive(&self, _: &Value, _: &str, _: &str) -> Vec<ResourceField> {
         Vec::new()
     }
 
-    fn template_inputs(&self, resource: &Value, _: &str) -> Value {
-        pick(resource.get("spec"), &["args", "env", "authentication", "affinity", "tolerations", "nodeSelector"])
+    fn collect_pod_template_inputs(&self, resource: &Value, _: &str) -> Value {
+        copy_named_members(
+            resource.get("spec"),
+            &["args", "env", "authentication", "affinity", "tolerations", "nodeSelector"],
+        )
     }
 }

@@ -3,14 +3,14 @@
 
 use serde_json::{Value, json};
 
-use super::set::{CLAIM, PORT, Set};
+use super::set::{CLAIM, PORT, StatefulSetLayout};
 use crate::kubernetes::{Pointer, Quantity, Seen, array_at, scalar_to_string, string_in_map, text_at};
 use crate::operators::component::CONTAINER;
-use crate::operators::draft::{Draft, Line, POD};
-use crate::operators::live_config::{self, LiveLine, MAX_LINES};
-use crate::operators::note::Note;
-use crate::operators::resource::Resource;
-use crate::operators::switch::Feature;
+use crate::operators::draft::{ComponentDraft, ConfigFileLine, POD};
+use crate::operators::live_config::{self, ConfigSetLine, MAX_LINES};
+use crate::operators::note::FieldNote;
+use crate::operators::resource::OperatorResource;
+use crate::operators::switch::OperatorFeature;
 
 pub(super) const PERCENT: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
@@ -23,100 +23,128 @@ const FILE: &str = "redis-additional.conf";
 
 /// The state of the operator's feature gate `GenerateConfigInInitContainer`, which the resource does not show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Gate {
+pub(super) enum ConfigFeatureGate {
     On,
     Off,
 }
 
-impl Gate {
+impl ConfigFeatureGate {
     /// Detects the gate from the init containers of the first child StatefulSet that was found; `None` if none was
     /// found.
-    pub(super) fn of_children(resource: &Resource, sets: &[Set]) -> Option<Self> {
-        let child = sets.iter().find_map(|set| resource.child(&set.name))?;
+    pub(super) fn detect_from_child_statefulsets(
+        resource: &OperatorResource,
+        sets: &[StatefulSetLayout],
+    ) -> Option<Self> {
+        let child = sets.iter().find_map(|set| resource.find_child_statefulset(&set.name))?;
         let mut init = array_at(child, "/spec/template/spec/initContainers").iter();
         Some(if init.any(|container| text_at(container, "/name") == "init-config") { Self::On } else { Self::Off })
     }
 
     /// Returns true if the feature gate may change the configuration of this resource's servers.
-    pub(super) fn matters(resource: &Resource) -> bool {
-        resource.has(PERCENT) || find_own_mount(resource).is_some()
+    pub(super) fn can_affect_server_config(resource: &OperatorResource) -> bool {
+        resource.has_content_at(PERCENT) || find_user_mount_of_additional_config(resource).is_some()
     }
 }
 
 /// Adds the server's command, configuration files and data volume.
-pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Vec<Note>) {
+pub(super) fn add_server_command_config_and_storage(
+    draft: &mut ComponentDraft,
+    set: &StatefulSetLayout,
+    gate: ConfigFeatureGate,
+    notes: &mut Vec<FieldNote>,
+) {
     let resource = draft.resource;
-    draft.set(&format!("{CONTAINER}/command"), json!(["redis-server", "/operator/redis.conf"]));
+    draft.set_value_at(&format!("{CONTAINER}/command"), json!(["redis-server", "/operator/redis.conf"]));
     draft.directives = Some(DYNAMIC);
-    draft.facts.place_for_empty = Some("the file of additionalRedisConfig");
-    let mut lines = vec![Line::fixed("protected-mode no"), Line::fixed("tcp-keepalive 60"), Line::fixed("dir /data")];
+    draft.facts.location_for_empty_value = Some("the file of additionalRedisConfig");
+    let mut lines = vec![
+        ConfigFileLine::hardcoded("protected-mode no"),
+        ConfigFileLine::hardcoded("tcp-keepalive 60"),
+        ConfigFileLine::hardcoded("dir /data"),
+    ];
     match set.setup {
-        "cluster" => lines.extend(configure_cluster(draft, set)),
+        "cluster" => lines.extend(configure_cluster_node(draft, set)),
         // The operator chooses the master at runtime, so the model uses Pod 0.
-        "replication" => lines.push(Line::fixed(format!("replicaof {}-0 6379", set.name))),
+        "replication" => lines.push(ConfigFileLine::hardcoded(format!("replicaof {}-0 6379", set.name))),
         _ => {}
     }
-    if is_persistent(resource, set) {
+    if has_persistent_storage(resource, set) {
         let saves = ["save 900 1", "save 300 10", "save 60 10000", "appendonly yes"];
-        lines.extend(saves.map(|line| Line::from_field(line, CLAIM)));
-        let pointer = draft.push("/spec/volumeClaimTemplates", json!({}));
-        draft.copy(&pointer, CLAIM);
-        draft.set(&format!("{pointer}/metadata/name"), set.name.as_str());
-        draft.mount(&set.name, "/data", "/spec/storage");
-    } else if set.setup != "cluster" || resource.is_true(PERSISTENCE) {
-        draft.lacks(Feature::Claim, CLAIM, "a claim template");
+        lines.extend(saves.map(|line| ConfigFileLine::from_resource_field(line, CLAIM)));
+        let pointer = draft.push_item_and_return_pointer("/spec/volumeClaimTemplates", json!({}));
+        draft.copy_field_from_resource(&pointer, CLAIM);
+        draft.set_value_at(&format!("{pointer}/metadata/name"), set.name.as_str());
+        draft.add_server_volume_mount(&set.name, "/data", "/spec/storage");
+    } else if set.setup != "cluster" || resource.is_true_at(PERSISTENCE) {
+        draft.record_missing_feature(OperatorFeature::Claim, CLAIM, "a claim template");
     } else {
-        draft.lacks(Feature::Claim, PERSISTENCE, "true, with a claim template in spec.storage.volumeClaimTemplate");
+        draft.record_missing_feature(
+            OperatorFeature::Claim,
+            PERSISTENCE,
+            "true, with a claim template in spec.storage.volumeClaimTemplate",
+        );
     }
-    if gate == Gate::On
-        && let Some(bytes) = share_of_limit(draft)
+    if gate == ConfigFeatureGate::On
+        && let Some(bytes) = maxmemory_from_percent_of_limit(draft)
     {
-        lines.push(Line::from_field(format!("maxmemory {bytes}"), PERCENT));
+        lines.push(ConfigFileLine::from_resource_field(format!("maxmemory {bytes}"), PERCENT));
     }
-    lines.extend(include_additional_file(draft, set, notes));
-    add_own_volumes(draft);
-    draft.append(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
+    lines.extend(mount_and_include_additional_config(draft, set, notes));
+    add_user_volumes(draft);
+    draft.append_items_from_resource_list(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
     // With the gate on, an init container looks for the additional file, and that container lacks the user's mounts.
-    if let Some(index) = find_own_mount(resource)
-        && gate == Gate::Off
+    if let Some(index) = find_user_mount_of_additional_config(resource)
+        && gate == ConfigFeatureGate::Off
     {
-        lines.push(Line::from_field(format!("include {FOLDER}/{FILE}"), &format!("{MOUNTS}/{index}")));
+        lines.push(ConfigFileLine::from_resource_field(
+            format!("include {FOLDER}/{FILE}"),
+            &format!("{MOUNTS}/{index}"),
+        ));
     }
-    if resource.has("/spec/acl/secret") || resource.has("/spec/acl/persistentVolumeClaim") {
-        lines.push(Line::from_field("aclfile /etc/redis/user.acl", "/spec/acl"));
+    if resource.has_content_at("/spec/acl/secret") || resource.has_content_at("/spec/acl/persistentVolumeClaim") {
+        lines.push(ConfigFileLine::from_resource_field("aclfile /etc/redis/user.acl", "/spec/acl"));
     }
-    draft.mount_file(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
-    add_password(draft);
+    draft.generate_and_mount_config_map(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
+    add_password_from_secret_or_env(draft);
     apply_dynamic_config(draft, notes);
 }
 
 /// Returns the configuration lines of a Cluster node, and records if its `nodes.conf` is lost with the Pod.
-fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
+fn configure_cluster_node(draft: &mut ComponentDraft, set: &StatefulSetLayout) -> [ConfigFileLine; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
-    let is_mounted = resource.list(MOUNTS).iter().any(|mount| text_at(mount, "/mountPath").starts_with("/node-conf"));
-    let is_moved = resource.list("/spec/env").iter().any(|entry| text_at(entry, "/name") == "NODE_CONF_DIR");
-    if !resource.is_true(SWITCH) && !is_mounted && !is_moved {
-        draft.lacks(Feature::NodesFileClaim, SWITCH, "true, with a claim template in nodeConfVolumeClaimTemplate");
+    let is_mounted =
+        resource.list_at(MOUNTS).iter().any(|mount| text_at(mount, "/mountPath").starts_with("/node-conf"));
+    let is_moved = resource.list_at("/spec/env").iter().any(|entry| text_at(entry, "/name") == "NODE_CONF_DIR");
+    if !resource.is_true_at(SWITCH) && !is_mounted && !is_moved {
+        draft.record_missing_feature(
+            OperatorFeature::NodesFileClaim,
+            SWITCH,
+            "true, with a claim template in nodeConfVolumeClaimTemplate",
+        );
     }
-    let port = Line::from_field(format!("port {}", set.port(resource)), PORT);
-    [Line::fixed("cluster-enabled yes"), Line::fixed("cluster-require-full-coverage no"), port]
+    let port = ConfigFileLine::from_resource_field(format!("port {}", set.listening_port(resource)), PORT);
+    [
+        ConfigFileLine::hardcoded("cluster-enabled yes"),
+        ConfigFileLine::hardcoded("cluster-require-full-coverage no"),
+        port,
+    ]
 }
 
 /// Gives a server or Sentinel the password from `redisSecret`, or else from `REDIS_PASSWORD` in `spec.env`.
-pub(super) fn add_password(draft: &mut Draft) {
+pub(super) fn add_password_from_secret_or_env(draft: &mut ComponentDraft) {
     let (resource, secret) = (draft.resource, "/spec/kubernetesConfig/redisSecret");
-    if resource.has(secret) {
+    if resource.has_content_at(secret) {
         let (name, key) = (resource.text_at(&format!("{secret}/name")), resource.text_at(&format!("{secret}/key")));
-        draft.require_password((name, key), secret);
+        draft.add_password_from_secret((name, key), secret);
     } else {
-        read_password_variable(draft);
+        add_password_from_env_variable(draft);
     }
 }
 
 /// Adds the password from `REDIS_PASSWORD` in `spec.env`, since the image makes that variable the server's password.
-fn read_password_variable(draft: &mut Draft) {
-    let mut variables = draft.resource.list("/spec/env").iter().enumerate();
+fn add_password_from_env_variable(draft: &mut ComponentDraft) {
+    let mut variables = draft.resource.list_at("/spec/env").iter().enumerate();
     let Some((index, entry)) = variables.rfind(|(_, entry)| text_at(entry, "/name") == "REDIS_PASSWORD") else {
         return;
     };
@@ -124,82 +152,92 @@ fn read_password_variable(draft: &mut Draft) {
         return;
     }
     for argument in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
-        draft.push_from(&format!("{CONTAINER}/args"), argument, &format!("/spec/env/{index}"));
+        draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), argument, &format!("/spec/env/{index}"));
     }
 }
 
 /// Adds the user's volumes. A `downwardAPI` volume becomes an equivalent projected volume, the only form that the model
 /// reads.
-fn add_own_volumes(draft: &mut Draft) {
-    for (index, volume) in draft.resource.list(VOLUMES).iter().enumerate() {
+fn add_user_volumes(draft: &mut ComponentDraft) {
+    for (index, volume) in draft.resource.list_at(VOLUMES).iter().enumerate() {
         let volume = match volume.get("downwardAPI") {
             Some(source) => json!({"name": volume.get("name"), "projected": {"sources": [{"downwardAPI": source}]}}),
             None => volume.clone(),
         };
-        let pointer = draft.push(&format!("{POD}/volumes"), volume);
-        draft.map(&pointer, &format!("{VOLUMES}/{index}"));
+        let pointer = draft.push_item_and_return_pointer(&format!("{POD}/volumes"), volume);
+        draft.record_copied_from_field(&pointer, &format!("{VOLUMES}/{index}"));
     }
 }
 
-fn is_persistent(resource: &Resource, set: &Set) -> bool {
-    resource.has(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true(PERSISTENCE))
+fn has_persistent_storage(resource: &OperatorResource, set: &StatefulSetLayout) -> bool {
+    resource.has_content_at(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true_at(PERSISTENCE))
 }
 
 /// Returns the maxmemory that `maxMemoryPercentOfLimit` gives; `None` without a percentage or a memory limit.
-pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
-    let percent = draft.resource.number(PERCENT).filter(|percent| *percent > 0)?;
-    let limit = Quantity::parse(&scalar_to_string(draft.get(&format!("{CONTAINER}/resources/limits/memory"))?))
+pub(super) fn maxmemory_from_percent_of_limit(draft: &ComponentDraft) -> Option<u64> {
+    let percent = draft.resource.number_at(PERCENT).filter(|percent| *percent > 0)?;
+    let limit = Quantity::parse(&scalar_to_string(draft.value_at(&format!("{CONTAINER}/resources/limits/memory"))?))
         .ok()?
         .bytes()?;
     u64::try_from(u128::from(limit) * u128::from(percent) / 100).ok().filter(|bytes| *bytes > 0)
 }
 
 /// Mounts the ConfigMap that `additionalRedisConfig` names, and returns the line that includes its file.
-fn include_additional_file(draft: &mut Draft, set: &Set, notes: &mut Vec<Note>) -> Option<Line> {
+fn mount_and_include_additional_config(
+    draft: &mut ComponentDraft,
+    set: &StatefulSetLayout,
+    notes: &mut Vec<FieldNote>,
+) -> Option<ConfigFileLine> {
     let resource = draft.resource;
     let field = format!("{}/redisConfig/additionalRedisConfig", set.block);
     let name = Some(resource.text_at(&field)).filter(|name| !name.is_empty())?;
     let volume = json!({"name": "external-config", "configMap": {"name": name}});
-    draft.push_from(&format!("{POD}/volumes"), volume, &field);
-    draft.mount("external-config", FOLDER, &field);
-    let file = additional_file(resource);
+    draft.push_item_derived_from_field(&format!("{POD}/volumes"), volume, &field);
+    draft.add_server_volume_mount("external-config", FOLDER, &field);
+    let file = additional_config_path(resource);
     let key = file.strip_prefix(FOLDER).and_then(|key| key.strip_prefix('/'));
     if let (Some(key), Seen::Found(config_map)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
-        && !has_key(config_map, key)
+        && !config_map_has_key(config_map, key)
     {
         let explanation = format!("has no effect: ConfigMap {name} has no key {key}, and the server reads no other");
-        notes.push(Note::ignored(&field, &explanation, &format!("rename the key in ConfigMap {name} to {key}")));
+        notes.push(FieldNote::for_ignored_field(
+            &field,
+            &explanation,
+            &format!("rename the key in ConfigMap {name} to {key}"),
+        ));
         return None;
     }
-    Some(Line::from_field(format!("include {file}"), &field))
+    Some(ConfigFileLine::from_resource_field(format!("include {file}"), &field))
 }
 
 /// Returns the path of the additional configuration file, which the variable `EXTERNAL_CONFIG_FILE` can override.
-fn additional_file(resource: &Resource) -> String {
-    let variable = resource.list("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == "EXTERNAL_CONFIG_FILE");
+fn additional_config_path(resource: &OperatorResource) -> String {
+    let variable =
+        resource.list_at("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == "EXTERNAL_CONFIG_FILE");
     let path = variable.map(|entry| text_at(entry, "/value"));
     let path = path.filter(|path| path.starts_with('/') && !path.contains(char::is_whitespace));
     path.map_or_else(|| format!("{FOLDER}/{FILE}"), str::to_owned)
 }
 
-fn has_key(config_map: &Value, key: &str) -> bool {
+fn config_map_has_key(config_map: &Value, key: &str) -> bool {
     string_in_map(config_map, "/data", key).or_else(|| string_in_map(config_map, "/binaryData", key)).is_some()
 }
 
 /// Returns the index of the user's own volume mount that may provide the additional configuration file.
-fn find_own_mount(resource: &Resource) -> Option<usize> {
-    resource.list(MOUNTS).iter().position(|mount| {
+fn find_user_mount_of_additional_config(resource: &OperatorResource) -> Option<usize> {
+    resource.list_at(MOUNTS).iter().position(|mount| {
         let path = text_at(mount, "/mountPath").trim_end_matches('/');
-        let volume = resource.list(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
+        let volume =
+            resource.list_at(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
         match path.strip_prefix(FOLDER) {
-            Some("") => volume.is_some_and(|volume| may_show_file(resource, volume)),
+            Some("") => volume.is_some_and(|volume| may_contain_additional_config(resource, volume)),
             Some(file) => file.strip_prefix('/') == Some(FILE),
             None => false,
         }
     })
 }
 
-fn may_show_file(resource: &Resource, volume: &Value) -> bool {
+fn may_contain_additional_config(resource: &OperatorResource, volume: &Value) -> bool {
     for source in ["downwardAPI", "configMap", "secret"] {
         let items = array_at(volume, &format!("/{source}/items"));
         if !items.is_empty() {
@@ -212,27 +250,27 @@ fn may_show_file(resource: &Resource, volume: &Value) -> bool {
             .inventory
             .config_map(&resource.name.namespace, name)
             .found()
-            .is_none_or(|config_map| has_key(config_map, FILE)),
+            .is_none_or(|config_map| config_map_has_key(config_map, FILE)),
     }
 }
 
-fn apply_dynamic_config(draft: &mut Draft, notes: &mut Vec<Note>) {
+fn apply_dynamic_config(draft: &mut ComponentDraft, notes: &mut Vec<FieldNote>) {
     let mut lines = Vec::new();
-    for (index, item) in draft.resource.list(DYNAMIC).iter().take(MAX_LINES).enumerate() {
+    for (index, item) in draft.resource.list_at(DYNAMIC).iter().take(MAX_LINES).enumerate() {
         let (line, field) = (scalar_to_string(item), format!("{DYNAMIC}/{index}"));
         if let Some((name, value)) = line.split_once(' ') {
-            lines.push(LiveLine { name: name.to_owned(), value: value.to_owned(), field });
+            lines.push(ConfigSetLine { name: name.to_owned(), value: value.to_owned(), field });
         } else {
             let why = "has no effect: the operator skips a line without a space";
-            notes.push(Note::ignored(&field, why, "write the directive, a space and its value"));
+            notes.push(FieldNote::for_ignored_field(&field, why, "write the directive, a space and its value"));
         }
     }
-    if let Some(refusal) = live_config::apply(draft, &lines) {
+    if let Some(refusal) = live_config::apply_config_set_lines_until_refused(draft, &lines) {
         draft.facts.refused_line = Some(Pointer::new(&refusal.field));
         let why = format!("has no effect, nor has any later line: CONFIG SET refuses it ({})", refusal.reason);
         let advice =
             "correct or remove the line; a directive that only a start can set belongs in additionalRedisConfig";
         let subject = "spec.redisConfig.dynamicConfig/refused".to_owned();
-        notes.push(Note { subject, ..Note::ignored(&refusal.field, &why, advice) });
+        notes.push(FieldNote { subject, ..FieldNote::for_ignored_field(&refusal.field, &why, advice) });
     }
 }

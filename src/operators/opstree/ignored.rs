@@ -1,13 +1,13 @@
 //! Finds the fields that OpsTree's CRDs accept but its operator ignores.
 
-use super::config::{GATE, Gate, PERCENT};
+use super::config::{ConfigFeatureGate, GATE, PERCENT};
 use super::set::CLAIM;
 use crate::kubernetes::scalar_to_string;
-use crate::operators::note::Note;
-use crate::operators::resource::Resource;
+use crate::operators::note::FieldNote;
+use crate::operators::resource::OperatorResource;
 
 /// Finds the fields of a `RedisCluster` that are set but have no effect.
-pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
+pub(super) fn find_ignored_redis_cluster_fields(resource: &OperatorResource) -> Vec<FieldNote> {
     const WHY: &str = "has no effect in a RedisCluster";
     let mut ignored_fields = vec![
         ("/spec/resources".to_owned(), "move it to spec.kubernetesConfig.resources"),
@@ -24,51 +24,62 @@ pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
             ));
         }
     }
-    let set = ignored_fields.iter().filter(|(field, _)| resource.has(field));
-    let mut notes: Vec<Note> = set.map(|(field, advice)| Note::ignored(field, WHY, advice)).collect();
-    if resource.has(&format!("{CLAIM}/spec")) && !resource.is_true("/spec/persistenceEnabled") {
+    let set = ignored_fields.iter().filter(|(field, _)| resource.has_content_at(field));
+    let mut notes: Vec<FieldNote> =
+        set.map(|(field, advice)| FieldNote::for_ignored_field(field, WHY, advice)).collect();
+    if resource.has_content_at(&format!("{CLAIM}/spec")) && !resource.is_true_at("/spec/persistenceEnabled") {
         let why = "has no effect without spec.persistenceEnabled: the data is on no volume";
-        notes.push(Note::ignored(CLAIM, why, "set spec.persistenceEnabled to true"));
+        notes.push(FieldNote::for_ignored_field(CLAIM, why, "set spec.persistenceEnabled to true"));
     }
     notes
 }
 
 /// Returns a note if `maxMemoryPercentOfLimit` is set but may have no effect. `has_memory_limit` is true if the
 /// resource gives any server a memory limit.
-pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_memory_limit: bool) -> Option<Note> {
+pub(super) fn find_ignored_maxmemory_percent(
+    resource: &OperatorResource,
+    gate: Option<ConfigFeatureGate>,
+    has_memory_limit: bool,
+) -> Option<FieldNote> {
     const ADVICE: &str = "set maxmemory in spec.redisConfig.dynamicConfig, or in the file of additionalRedisConfig";
-    resource.number(PERCENT)?;
+    resource.number_at(PERCENT)?;
     if !has_memory_limit {
         let why = "has no effect without a memory limit in the resource";
-        return Some(Note::ignored(PERCENT, why, "set a memory limit, and run the operator with its feature gate"));
+        return Some(FieldNote::for_ignored_field(
+            PERCENT,
+            why,
+            "set a memory limit, and run the operator with its feature gate",
+        ));
     }
     match gate {
-        Some(Gate::On) => None,
-        Some(Gate::Off) => {
-            Some(Note::ignored(PERCENT, &format!("has no effect: the operator runs without its gate {GATE}"), ADVICE))
-        }
+        Some(ConfigFeatureGate::On) => None,
+        Some(ConfigFeatureGate::Off) => Some(FieldNote::for_ignored_field(
+            PERCENT,
+            &format!("has no effect: the operator runs without its gate {GATE}"),
+            ADVICE,
+        )),
         None => {
             let why = format!("has no effect unless the operator runs with its gate {GATE}, which is off by default");
-            Some(Note::ignored(PERCENT, &why, ADVICE))
+            Some(FieldNote::for_ignored_field(PERCENT, &why, ADVICE))
         }
     }
 }
 
 /// Returns a note if a `RedisReplication` with embedded Sentinels sets `spec.TLS`, which those Sentinels ignore.
-pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
+pub(super) fn find_tls_ignored_by_embedded_sentinels(resource: &OperatorResource) -> Option<FieldNote> {
     const TLS: &str = "/spec/TLS";
     let why = "has no effect on the Sentinels of spec.sentinel: they call the TLS-only servers in plain text, and never fail over";
     let advice = "run the Sentinels as a RedisSentinel with TLS and `tls-replication yes`, unless your operator's release gives them TLS";
-    resource.has(TLS).then(|| Note::ignored(TLS, why, advice))
+    resource.has_content_at(TLS).then(|| FieldNote::for_ignored_field(TLS, why, advice))
 }
 
 /// Returns a note if `spec.sentinel.quorum` differs from the quorum that the operator really gives the embedded
 /// Sentinels.
-pub(super) fn embedded_quorum(resource: &Resource, effective_quorum: u64) -> Option<Note> {
+pub(super) fn find_ignored_embedded_quorum(resource: &OperatorResource, effective_quorum: u64) -> Option<FieldNote> {
     const QUORUM: &str = "/spec/sentinel/quorum";
-    let given = scalar_to_string(resource.get(QUORUM)?).parse::<u64>().ok()?;
+    let given = scalar_to_string(resource.non_null_value_at(QUORUM)?).parse::<u64>().ok()?;
     // The CRD defaults the quorum to 2, so in a stored resource that value may not come from the user.
-    let is_default = given == 2 && resource.has("/metadata/uid");
+    let is_default = given == 2 && resource.has_content_at("/metadata/uid");
     let why = format!("has no effect: the operator uses size/2+1, which is {effective_quorum}");
-    (given != effective_quorum && !is_default).then(|| Note::ignored(QUORUM, &why, "remove the field"))
+    (given != effective_quorum && !is_default).then(|| FieldNote::for_ignored_field(QUORUM, &why, "remove the field"))
 }

@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Quantity, json, scalar_to_string, string_in_map};
-use crate::operators::live_config::LiveLine;
-use crate::operators::note::Note;
-use crate::operators::resource::{Resource, has_content};
+use crate::operators::live_config::ConfigSetLine;
+use crate::operators::note::FieldNote;
+use crate::operators::resource::{OperatorResource, has_nonempty_content};
 use crate::redis::Bytes;
 
 /// The label by which Freshworks' operator selects its resources.
@@ -15,25 +15,25 @@ pub(super) const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
 pub(super) const DEFAULT_RESERVED: u64 = 10;
 
 /// Returns true if the resource has a label or a field that only Freshworks' operator supports.
-pub(super) fn is_freshworks(resource: &Value) -> bool {
+pub(super) fn is_for_freshworks_operator(resource: &Value) -> bool {
     string_in_map(resource, "/metadata/labels", GROUP_LABEL).is_some()
         || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"]
             .iter()
-            .any(|pointer| json::at(resource, pointer).is_some_and(has_content))
+            .any(|pointer| json::at(resource, pointer).is_some_and(has_nonempty_content))
 }
 
 /// Returns a note if `line` sets a maxmemory above the ceiling, which is the memory request (or else the limit) minus
 /// the reserved share.
-pub(super) fn check(resource: &Resource, line: &LiveLine) -> Option<Note> {
+pub(super) fn find_maxmemory_above_ceiling(resource: &OperatorResource, line: &ConfigSetLine) -> Option<FieldNote> {
     if line.name != "maxmemory" {
         return None;
     }
     let maxmemory = Bytes::parse(line.value.as_bytes()).ok()?;
-    let (source, memory) = [("request", "requests"), ("limit", "limits")]
-        .into_iter()
-        .find_map(|(source, key)| Some((source, resource.get(&format!("/spec/redis/resources/{key}/memory"))?)))?;
+    let (source, memory) = [("request", "requests"), ("limit", "limits")].into_iter().find_map(|(source, key)| {
+        Some((source, resource.non_null_value_at(&format!("/spec/redis/resources/{key}/memory"))?))
+    })?;
     let memory = Quantity::parse(&scalar_to_string(memory)).ok()?.bytes().filter(|bytes| *bytes > 0)?;
-    let reserved = resource.number(RESERVED).filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED);
+    let reserved = resource.number_at(RESERVED).filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED);
     let percent = 100_u64.saturating_sub(reserved);
     if u128::from(maxmemory.0) * 100 <= u128::from(memory) * u128::from(percent) {
         return None;
@@ -44,5 +44,8 @@ pub(super) fn check(resource: &Resource, line: &LiveLine) -> Option<Note> {
         Quantity::of_bytes(memory)
     );
     let advice = format!("raise spec.redis.resources.{source}s.memory, or lower the maxmemory");
-    Some(Note { subject: "maxmemory-ceiling".to_owned(), ..Note::refused(&line.field, &why, &advice) })
+    Some(FieldNote {
+        subject: "maxmemory-ceiling".to_owned(),
+        ..FieldNote::for_refused_field(&line.field, &why, &advice)
+    })
 }

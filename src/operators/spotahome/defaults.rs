@@ -2,23 +2,23 @@
 
 use serde_json::Value;
 
-use super::ceiling::is_freshworks;
+use super::ceiling::is_for_freshworks_operator;
 use crate::operators::live_config::MAX_LINES;
-use crate::operators::resource::Resource;
+use crate::operators::resource::OperatorResource;
 use crate::redis::{ConfigSetReply, DATED_FACTS, Server, predict_config_set};
 
 const SPOTAHOME: &str = "spotahome";
 const FRESHWORKS: &str = "freshworks";
 
-pub(super) fn is_valkey(resource: &Resource) -> bool {
+pub(super) fn uses_valkey_engine(resource: &OperatorResource) -> bool {
     resource.text_at("/spec/engine").eq_ignore_ascii_case("valkey")
 }
 
 /// Returns the name under which the resource's likely operator appears in the table of default images.
-pub(super) fn guess_operator(resource: &Resource) -> &'static str {
-    if is_valkey(resource) {
+pub(super) fn guess_operator_name_for_default_images(resource: &OperatorResource) -> &'static str {
+    if uses_valkey_engine(resource) {
         "freshworks-valkey"
-    } else if is_freshworks(resource.object) || needs_newer_default(resource) {
+    } else if is_for_freshworks_operator(resource.object) || requires_freshworks_default_image(resource) {
         FRESHWORKS
     } else {
         SPOTAHOME
@@ -27,12 +27,12 @@ pub(super) fn guess_operator(resource: &Resource) -> &'static str {
 
 /// Returns true if the resource sets no image and has a directive that only Freshworks' newer default image accepts.
 /// Either operator may run the resource, so such a directive is not reported as refused.
-fn needs_newer_default(resource: &Resource) -> bool {
+fn requires_freshworks_default_image(resource: &OperatorResource) -> bool {
     if !resource.text_at("/spec/redis/image").is_empty() {
         return false;
     }
-    let lines = resource.list("/spec/redis/customConfig").iter().filter_map(|line| line.as_str()?.split_once(' '));
-    let command: Vec<&str> = resource.list("/spec/redis/command").iter().filter_map(Value::as_str).collect();
+    let lines = resource.list_at("/spec/redis/customConfig").iter().filter_map(|line| line.as_str()?.split_once(' '));
+    let command: Vec<&str> = resource.list_at("/spec/redis/command").iter().filter_map(Value::as_str).collect();
     let pairs = command.iter().zip(command.iter().skip(1));
     let options = pairs.filter_map(|(name, value)| Some((name.strip_prefix("--")?, *value)));
     let [older, newer] = [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server_image(name)));

@@ -2,15 +2,18 @@
 
 use serde_json::{Value, json};
 
-use super::ceiling::{DEFAULT_RESERVED, RESERVED, is_freshworks};
+use super::ceiling::{DEFAULT_RESERVED, RESERVED, is_for_freshworks_operator};
 use super::read;
 use crate::kubernetes::{Quantity, array_at, json, scalar_to_string, text_at};
 use crate::operators::expansion::Expansion;
-use crate::operators::field::{Field, Form, HANDLERS, PROBES, is_amount, is_timing, split_probe};
-use crate::operators::operator::{Ceiling, Operator, pick};
-use crate::operators::resource::Resource;
+use crate::operators::field::{
+    FieldForm, PROBE_HANDLERS, PROBES, ResourceField, is_memory_request_or_limit, is_probe_timeout_or_delay,
+    split_probe_name_from_path,
+};
+use crate::operators::operator::{MaxmemoryCeiling, ResourceOperator, copy_named_members};
+use crate::operators::resource::OperatorResource;
 
-const INPUTS: [&str; 11] = [
+const POD_TEMPLATE_INPUTS: [&str; 11] = [
     "podAnnotations",
     "affinity",
     "tolerations",
@@ -26,75 +29,80 @@ const INPUTS: [&str; 11] = [
 
 pub(in crate::operators) struct Spotahome;
 
-impl Operator for Spotahome {
-    fn group(&self) -> &'static str {
+impl ResourceOperator for Spotahome {
+    fn api_group(&self) -> &'static str {
         "databases.spotahome.com"
     }
 
-    fn expand(&self, resource: &Resource) -> Expansion {
-        read::expand(resource)
+    fn expand_into_components(&self, resource: &OperatorResource) -> Expansion {
+        read::expand_into_components(resource)
     }
 
-    fn keys_without_rollout(&self) -> &'static [&'static str] {
+    fn spec_keys_that_cause_no_rollout(&self) -> &'static [&'static str] {
         &["customConfig"]
     }
 
-    fn restart_patch(&self, _: &Value, stamp: &Value) -> Value {
+    fn build_pod_restart_patch(&self, _: &Value, stamp: &Value) -> Value {
         json!({"spec": {"redis": {"podAnnotations": stamp}, "sentinel": {"podAnnotations": stamp}}})
     }
 
-    fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
-        let spec_key = part_of(component);
+    fn list_fields_for_container_path(&self, resource: &Value, component: &str, path: &str) -> Vec<ResourceField> {
+        let spec_key = spec_key_for_component(component);
         let block = format!("spec.{spec_key}");
-        if is_amount(path) {
-            return vec![Field::new(&block, Form::Plain, path)];
+        if is_memory_request_or_limit(path) {
+            return vec![ResourceField::new(&block, FieldForm::Plain, path)];
         }
-        let Some((custom, rest)) = split_custom_probe(path) else { return Vec::new() };
+        let Some((custom, rest)) = split_into_custom_probe_field_and_rest(path) else { return Vec::new() };
         // The CRD accepts probe timings without a handler, but then every update of the child workload fails.
         let probe = json::at(resource, &format!("/spec/{spec_key}/{custom}"));
-        let has_handler = probe.is_some_and(|probe| HANDLERS.iter().any(|handler| probe[handler].is_object()));
-        let field = Field::new(&block, Form::Plain, &format!("{custom}.{rest}"));
-        Vec::from_iter((has_handler && (is_timing(path) || field.get(resource).is_some())).then_some(field))
+        let has_handler = probe.is_some_and(|probe| PROBE_HANDLERS.iter().any(|handler| probe[handler].is_object()));
+        let field = ResourceField::new(&block, FieldForm::Plain, &format!("{custom}.{rest}"));
+        Vec::from_iter(
+            (has_handler && (is_probe_timeout_or_delay(path) || field.read_effective_value(resource).is_some()))
+                .then_some(field),
+        )
     }
 
-    fn directive_fields(&self, resource: &Value, component: &str, name: &str) -> Vec<Field> {
-        if part_of(component) != "redis" {
+    fn list_fields_for_directive(&self, resource: &Value, component: &str, name: &str) -> Vec<ResourceField> {
+        if spec_key_for_component(component) != "redis" {
             return Vec::new();
         }
-        let live = Field::new("spec.redis", Form::Lines("customConfig"), name);
+        let live = ResourceField::new("spec.redis", FieldForm::Lines("customConfig"), name);
         let program = array_at(resource, "/spec/redis/command").first().map(scalar_to_string);
         let program = program.as_deref().and_then(|program| program.rsplit('/').next());
         match program {
-            None | Some("redis-server" | "valkey-server") => vec![Field::new("spec.redis", Form::Options, name), live],
+            None | Some("redis-server" | "valkey-server") => {
+                vec![ResourceField::new("spec.redis", FieldForm::Options, name), live]
+            }
             Some(_) => vec![live], // A shell would not pass the options on to the server.
         }
     }
 
-    fn template_inputs(&self, resource: &Value, component: &str) -> Value {
-        let spec_key = part_of(component);
+    fn collect_pod_template_inputs(&self, resource: &Value, component: &str) -> Value {
+        let spec_key = spec_key_for_component(component);
         let block = json::at(resource, &format!("/spec/{spec_key}"));
         let exporter = block.map(|block| &block["exporter"]).filter(|exporter| exporter["enabled"] == true);
         let command = block.map(|block| &block["command"]).filter(|command| command.get(0).is_some());
-        let default = self.default_command(resource).filter(|_| spec_key == "redis");
+        let default = self.default_server_command(resource).filter(|_| spec_key == "redis");
         json!({
             "command": command.or(default.as_ref()),
-            "inputs": pick(block, &INPUTS),
-            "exporter": pick(exporter, &["enabled", "resources", "args", "env"]),
+            "inputs": copy_named_members(block, &POD_TEMPLATE_INPUTS),
+            "exporter": copy_named_members(exporter, &["enabled", "resources", "args", "env"]),
         })
     }
 
-    fn default_command(&self, resource: &Value) -> Option<Value> {
+    fn default_server_command(&self, resource: &Value) -> Option<Value> {
         let program = if text_at(resource, "/spec/engine") == "Valkey" { "valkey-server" } else { "redis-server" };
         Some(json!([program, "/redis/redis.conf"]))
     }
 
     fn explain_missing_field(&self, component: &str, path: &str) -> Option<String> {
-        let (custom, _) = split_custom_probe(path)?;
-        Some(format!("write spec.{}.{custom} whole, with its handler", part_of(component)))
+        let (custom, _) = split_into_custom_probe_field_and_rest(path)?;
+        Some(format!("write spec.{}.{custom} whole, with its handler", spec_key_for_component(component)))
     }
 
     /// Applies Freshworks' ceiling to both operators, since a resource does not always show which of them runs it.
-    fn ceiling(&self, resource: &Value, field: &Field) -> Option<Ceiling> {
+    fn maxmemory_ceiling(&self, resource: &Value, field: &ResourceField) -> Option<MaxmemoryCeiling> {
         let amounts =
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
         let mut amounts =
@@ -102,19 +110,22 @@ impl Operator for Spotahome {
         let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_live())?;
         let reserved = json::at(resource, RESERVED).and_then(Value::as_u64);
         let percent = 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED));
-        let reason =
-            if is_freshworks(resource) { "Freshworks' operator refuses over" } else { "Plimsoll writes at most" };
-        Some(Ceiling { bytes: memory / 100 * percent, reason })
+        let reason = if is_for_freshworks_operator(resource) {
+            "Freshworks' operator refuses over"
+        } else {
+            "Plimsoll writes at most"
+        };
+        Some(MaxmemoryCeiling { bytes: memory / 100 * percent, reason })
     }
 }
 
-fn part_of(component_name: &str) -> &'static str {
+fn spec_key_for_component(component_name: &str) -> &'static str {
     if component_name.starts_with("rfs-") { "sentinel" } else { "redis" }
 }
 
 /// Splits a container path into the resource's field for that probe, such as `customLivenessProbe`, and the path within
 /// the probe.
-fn split_custom_probe(container_path: &str) -> Option<(&'static str, &str)> {
-    let (probe, rest) = split_probe(container_path)?;
+fn split_into_custom_probe_field_and_rest(container_path: &str) -> Option<(&'static str, &str)> {
+    let (probe, rest) = split_probe_name_from_path(container_path)?;
     PROBES.iter().find(|(name, _)| *name == probe).map(|(_, custom)| (*custom, rest))
 }

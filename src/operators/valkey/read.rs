@@ -6,12 +6,12 @@ use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Pointer, json, scalar_to_string, text_at};
 use crate::operators::component::{CONTAINER, Component};
-use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
+use crate::operators::draft::{ComponentDraft, ConfigFileLine, POD, build_ping_probe, metadata_in_resource_namespace};
 use crate::operators::expansion::Expansion;
-use crate::operators::live_config::{self, LiveLine};
-use crate::operators::note::Note;
-use crate::operators::resource::{Resource, Twins};
-use crate::operators::switch::Feature;
+use crate::operators::live_config::{self, ConfigSetLine};
+use crate::operators::note::FieldNote;
+use crate::operators::resource::{OperatorResource, TwinMode};
+use crate::operators::switch::OperatorFeature;
 use crate::redis::DATED_FACTS;
 
 pub(super) const CLUSTER_LABEL: &str = "valkey.io/cluster";
@@ -36,46 +36,50 @@ const OWN_DIRECTIVES: [(&str, &str); 9] = [
     ("shutdown-on-sigterm", "failover"),
 ];
 
-pub(super) fn expand(resource: &Resource) -> Expansion {
-    let shards = resource.number("/spec/shards").unwrap_or(1).max(1);
-    let replicas = resource.number("/spec/replicas").unwrap_or(0);
+pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
+    let shards = resource.number_at("/spec/shards").unwrap_or(1).max(1);
+    let replicas = resource.number_at("/spec/replicas").unwrap_or(0);
     let cluster = format!("valkey-{}", resource.name.name);
     let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |index| (shard, index)));
     let others: Vec<(u64, u64)> = nodes.take(MAX_NODES).skip(1).collect();
     let twins = others.iter().map(|(shard, index)| format!("{cluster}-{shard}-{index}")).collect();
     let mut notes = Vec::new();
-    let mut components = vec![Component { twins, ..node(resource, &cluster, (0, 0), &mut notes).finish() }];
+    let mut components =
+        vec![Component { twins, ..build_node_draft(resource, &cluster, (0, 0), &mut notes).into_component() }];
     let built = match resource.twins {
-        Twins::Named => 0,
-        Twins::Built => MAX_COPIED_BYTES / json::size(resource.object).max(1),
+        TwinMode::NamesOnly => 0,
+        TwinMode::FullComponents => MAX_COPIED_BYTES / json::size(resource.object).max(1),
     };
     for other in others.into_iter().take(built) {
-        components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
+        components.push(Component {
+            is_twin: true,
+            ..build_node_draft(resource, &cluster, other, &mut Vec::new()).into_component()
+        });
     }
     Expansion::new(components, notes)
 }
 
-fn node<'a>(
-    resource: &'a Resource<'a>,
+fn build_node_draft<'a>(
+    resource: &'a OperatorResource<'a>,
     cluster_name: &str,
     (shard, index): (u64, u64),
-    notes: &mut Vec<Note>,
-) -> Draft<'a> {
+    notes: &mut Vec<FieldNote>,
+) -> ComponentDraft<'a> {
     let name = format!("{cluster_name}-{shard}-{index}");
     let kind = if resource.text_at("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
-    let mut draft = Draft::new(resource, (kind, &name), "/spec");
+    let mut draft = ComponentDraft::new(resource, (kind, &name), "/spec");
     draft.directives = Some("/spec/config");
-    draft.set("/spec/replicas", 1);
+    draft.set_value_at("/spec/replicas", 1);
     draft
-        .select(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": shard.to_string(), "valkey.io/node-index": index.to_string()}));
+        .set_selector_and_pod_labels(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": shard.to_string(), "valkey.io/node-index": index.to_string()}));
     if kind == "Deployment" {
-        draft.set("/spec/strategy/type", "Recreate");
+        draft.set_value_at("/spec/strategy/type", "Recreate");
     } else {
-        draft.govern(&name);
+        draft.generate_governing_service(&name);
         draft.facts.lacks_governing_service = true;
     }
     let probe = |timeout, failures| {
-        ping_probe(&[
+        build_ping_probe(&[
             ("initialDelaySeconds", 5),
             ("timeoutSeconds", timeout),
             ("periodSeconds", 5),
@@ -87,72 +91,90 @@ fn node<'a>(
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
     json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
     let server = json!({
-        "name": "server", "image": resource.text_or("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
+        "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
         "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     });
-    draft.set(CONTAINER, server);
+    draft.set_value_at(CONTAINER, server);
     for probe in PROBES {
-        draft.derive(&format!("{CONTAINER}/{probe}"), "/spec/containers");
+        draft.record_derived_from_field(&format!("{CONTAINER}/{probe}"), "/spec/containers");
     }
-    draft.map(&format!("{CONTAINER}/image"), "/spec/image");
-    draft.copy(&format!("{CONTAINER}/resources"), "/spec/resources");
-    draft.copy(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
-    draft.copy_each(POD, "/spec", &["terminationGracePeriodSeconds", "imagePullSecrets"]);
+    draft.record_copied_from_field(&format!("{CONTAINER}/image"), "/spec/image");
+    draft.copy_field_from_resource(&format!("{CONTAINER}/resources"), "/spec/resources");
+    draft.copy_field_from_resource(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
+    draft.copy_named_fields_from_block(POD, "/spec", &["terminationGracePeriodSeconds", "imagePullSecrets"]);
     let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
-    draft.copy_each(POD, "/spec/scheduling", &scheduling);
-    if resource.number("/spec/replicas").is_some_and(|replicas| replicas > 0) && !spreads_shards(resource) {
-        draft.lacks(Feature::ShardSpread, "/spec/scheduling/node/spread/shard/mode", "Preferred or Required");
+    draft.copy_named_fields_from_block(POD, "/spec/scheduling", &scheduling);
+    if resource.number_at("/spec/replicas").is_some_and(|replicas| replicas > 0)
+        && !spreads_pods_of_each_shard(resource)
+    {
+        draft.record_missing_feature(
+            OperatorFeature::ShardSpread,
+            "/spec/scheduling/node/spread/shard/mode",
+            "Preferred or Required",
+        );
     }
-    draft.mount_file(cluster_name, ("/config", "valkey.conf"), &config_file(resource, notes));
-    add_storage(&mut draft);
+    draft.generate_and_mount_config_map(
+        cluster_name,
+        ("/config", "valkey.conf"),
+        &build_valkey_conf_lines(resource, notes),
+    );
+    add_data_volume(&mut draft);
     add_exporter_if_enabled(&mut draft);
-    merge_containers(&mut draft);
-    apply_live_keys(&mut draft);
+    merge_user_containers(&mut draft);
+    apply_live_directives_over_custom_command(&mut draft);
     if resource.text_at("/spec/podDisruptionBudget/mode") != "Disabled" {
         let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
-        draft.protect(cluster_name, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
+        draft.generate_pod_disruption_budget(
+            cluster_name,
+            json!({"maxUnavailable": 1, "selector": selector}),
+            "/spec/podDisruptionBudget",
+        );
     }
     draft
 }
 
-fn add_exporter_if_enabled(draft: &mut Draft) {
+fn add_exporter_if_enabled(draft: &mut ComponentDraft) {
     let resource = draft.resource;
-    if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
+    if resource.non_null_value_at("/spec/exporter").is_none() || resource.is_true_at("/spec/exporter/enabled") {
         let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter_image(OPERATOR)});
-        let pointer = draft.push(&format!("{POD}/containers"), exporter);
-        draft.derive(&pointer, "/spec/exporter");
-        draft.copy_each(&pointer, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
+        let pointer = draft.push_item_and_return_pointer(&format!("{POD}/containers"), exporter);
+        draft.record_derived_from_field(&pointer, "/spec/exporter");
+        draft.copy_named_fields_from_block(
+            &pointer,
+            "/spec/exporter",
+            &["image", "resources", "args", "securityContext"],
+        );
     } else {
-        draft.lacks(Feature::Exporter, "/spec/exporter/enabled", "true");
+        draft.record_missing_feature(OperatorFeature::Exporter, "/spec/exporter/enabled", "true");
     }
 }
 
 /// Builds valkey.conf: the user's directives sorted by name, followed by the operator's own directives.
-fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
-    let config = resource.get("/spec/config").and_then(Value::as_object);
+fn build_valkey_conf_lines(resource: &OperatorResource, notes: &mut Vec<FieldNote>) -> Vec<ConfigFileLine> {
+    let config = resource.non_null_value_at("/spec/config").and_then(Value::as_object);
     let sorted: BTreeMap<&String, &Value> = config.into_iter().flatten().collect();
     let mut lines = Vec::new();
     for (name, value) in sorted {
         let (pointer, value) = (Pointer::new("/spec/config").key(name), scalar_to_string(value));
         if let Some((_, own)) = OWN_DIRECTIVES.iter().find(|(own_name, own)| own_name == name && *own != value) {
             let why = format!("has no effect: the operator sets it to {own} after it");
-            notes.push(Note::ignored(pointer.as_str(), &why, "remove the entry"));
+            notes.push(FieldNote::for_ignored_field(pointer.as_str(), &why, "remove the entry"));
         }
-        if is_modelled(resource, name) {
-            lines.push(Line::from_field(format!("{name} {value}"), pointer.as_str()));
+        if should_include_directive_in_model(resource, name) {
+            lines.push(ConfigFileLine::from_resource_field(format!("{name} {value}"), pointer.as_str()));
         }
     }
-    let own = OWN_DIRECTIVES.iter().filter(|(name, _)| is_modelled(resource, name));
-    lines.extend(own.map(|(name, value)| Line::fixed(format!("{name} {value}"))));
+    let own = OWN_DIRECTIVES.iter().filter(|(name, _)| should_include_directive_in_model(resource, name));
+    lines.extend(own.map(|(name, value)| ConfigFileLine::hardcoded(format!("{name} {value}"))));
     lines
 }
 
 /// Returns false for a directive that would make the model misleading.
-fn is_modelled(resource: &Resource, directive: &str) -> bool {
+fn should_include_directive_in_model(resource: &OperatorResource, directive: &str) -> bool {
     match directive {
         // The ACL file is in a Secret, so modelling `aclfile` would hide that the user `default` needs no password.
-        "aclfile" => !is_default_user_open(resource),
+        "aclfile" => !can_default_user_log_in_without_password(resource),
         // Valkey 8 refuses the operator's value for this directive, yet Valkey 8 does run under older operator
         // versions.
         "shutdown-on-sigterm" => false,
@@ -162,37 +184,46 @@ fn is_modelled(resource: &Resource, directive: &str) -> bool {
 
 /// Returns true if the user `default` needs no password. The operator's ACL file defines that user only if `spec.users`
 /// does.
-fn is_default_user_open(resource: &Resource) -> bool {
-    match resource.list("/spec/users").iter().find(|user| text_at(user, "/name") == "default") {
+fn can_default_user_log_in_without_password(resource: &OperatorResource) -> bool {
+    match resource.list_at("/spec/users").iter().find(|user| text_at(user, "/name") == "default") {
         Some(user) => user["nopass"] == true && user["enabled"] != false,
-        None => !resource.has("/spec/config/requirepass"),
+        None => !resource.has_content_at("/spec/config/requirepass"),
     }
 }
 
 /// Returns true if the operator keeps the Pods of a shard apart, by node or by zone.
-fn spreads_shards(resource: &Resource) -> bool {
+fn spreads_pods_of_each_shard(resource: &OperatorResource) -> bool {
     let spreads = ["node/spread/shard", "node/spread/pods", "zone/spread/shard", "zone/spread/pods"];
     let mut modes = spreads.iter().map(|spread| resource.text_at(&format!("/spec/scheduling/{spread}/mode")));
-    modes.any(|mode| matches!(mode, "Preferred" | "Required")) || resource.has("/spec/scheduling/zone/pinning")
+    modes.any(|mode| matches!(mode, "Preferred" | "Required"))
+        || resource.has_content_at("/spec/scheduling/zone/pinning")
 }
 
-fn add_storage(draft: &mut Draft) {
+fn add_data_volume(draft: &mut ComponentDraft) {
     const PERSISTENCE: &str = "/spec/persistence";
     let resource = draft.resource;
-    draft.mount("data", "/data", PERSISTENCE);
-    if resource.get(PERSISTENCE).is_none() {
-        draft.push_from(&format!("{POD}/volumes"), json!({"name": "data", "emptyDir": {}}), PERSISTENCE);
-        draft.lacks(Feature::Claim, "/spec/persistence/size", "the size of each node's claim (only on a new cluster)");
+    draft.add_server_volume_mount("data", "/data", PERSISTENCE);
+    if resource.non_null_value_at(PERSISTENCE).is_none() {
+        draft.push_item_derived_from_field(
+            &format!("{POD}/volumes"),
+            json!({"name": "data", "emptyDir": {}}),
+            PERSISTENCE,
+        );
+        draft.record_missing_feature(
+            OperatorFeature::Claim,
+            "/spec/persistence/size",
+            "the size of each node's claim (only on a new cluster)",
+        );
         return;
     }
     let name = format!("{}-data", draft.name());
     let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": name}});
-    draft.push_from(&format!("{POD}/volumes"), volume, PERSISTENCE);
+    draft.push_item_derived_from_field(&format!("{POD}/volumes"), volume, PERSISTENCE);
     let mut claim = json!({
-        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata(resource, &name),
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata_in_resource_namespace(resource, &name),
         "spec": {
-            "accessModes": ["ReadWriteOnce"], "storageClassName": resource.get("/spec/persistence/storageClassName"),
-            "resources": {"requests": {"storage": resource.get("/spec/persistence/size")}},
+            "accessModes": ["ReadWriteOnce"], "storageClassName": resource.non_null_value_at("/spec/persistence/storageClassName"),
+            "resources": {"requests": {"storage": resource.non_null_value_at("/spec/persistence/size")}},
         },
     });
     // An existing claim may contain data, so copy its metadata and status, which give its age and phase.
@@ -203,60 +234,69 @@ fn add_storage(draft: &mut Draft) {
             ["metadata", "status"].into_iter().filter_map(|key| Some((key.to_owned(), stored.get(key)?.clone()))),
         );
     }
-    draft.make(claim, "/spec/persistence/size");
+    draft.add_generated_object(claim, "/spec/persistence/size");
 }
 
 /// Applies the three directives that the operator also sends with `CONFIG SET`, so that they override a command line
 /// from `spec.containers`.
-fn apply_live_keys(draft: &mut Draft) {
+fn apply_live_directives_over_custom_command(draft: &mut ComponentDraft) {
     let resource = draft.resource;
-    let mut servers = resource.list("/spec/containers").iter().filter(|entry| text_at(entry, "/name") == "server");
+    let mut servers = resource.list_at("/spec/containers").iter().filter(|entry| text_at(entry, "/name") == "server");
     if !servers.any(|entry| entry.get("command").or_else(|| entry.get("args")).is_some()) {
         return;
     }
     for name in ["maxmemory", "maxmemory-policy", "maxclients"] {
         let field = format!("/spec/config/{name}");
-        if let Some(value) = resource.get(&field).map(scalar_to_string) {
-            live_config::apply(draft, &[LiveLine { name: name.to_owned(), value, field }]);
+        if let Some(value) = resource.non_null_value_at(&field).map(scalar_to_string) {
+            live_config::apply_config_set_lines_until_refused(
+                draft,
+                &[ConfigSetLine { name: name.to_owned(), value, field }],
+            );
         }
     }
 }
 
 /// Merges each entry of `spec.containers` into the operator's container of the same name, or adds it as a new
 /// container.
-fn merge_containers(draft: &mut Draft) {
+fn merge_user_containers(draft: &mut ComponentDraft) {
     let containers = format!("{POD}/containers");
-    let own: Vec<String> =
-        (0..2).filter_map(|index| draft.get(&format!("{containers}/{index}/name")).map(scalar_to_string)).collect();
-    for (index, entry) in draft.resource.list("/spec/containers").iter().enumerate() {
+    let own: Vec<String> = (0..2)
+        .filter_map(|index| draft.value_at(&format!("{containers}/{index}/name")).map(scalar_to_string))
+        .collect();
+    for (index, entry) in draft.resource.list_at("/spec/containers").iter().enumerate() {
         let field = Pointer::new("/spec/containers").key(index);
         let Some(position) = own.iter().position(|name| name == text_at(entry, "/name")) else {
-            let workload_pointer = draft.push(&containers, entry.clone());
-            draft.map(&workload_pointer, field.as_str());
+            let workload_pointer = draft.push_item_and_return_pointer(&containers, entry.clone());
+            draft.record_copied_from_field(&workload_pointer, field.as_str());
             continue;
         };
         let workload_pointer = Pointer::new(&containers).key(position);
         for probe in PROBES {
-            draft.map(workload_pointer.key(probe).as_str(), field.key(probe).as_str());
+            draft.record_copied_from_field(workload_pointer.key(probe).as_str(), field.key(probe).as_str());
         }
-        merge(draft, &workload_pointer, &field, entry);
+        merge_container_patch(draft, &workload_pointer, &field, entry);
     }
 }
 
 /// Merges `patch` into the workload key by key. The lists `env`, `volumeMounts` and `ports` are appended to, and other
 /// values are replaced.
-fn merge(draft: &mut Draft, workload_pointer: &Pointer, field_pointer: &Pointer, patch: &Value) {
+fn merge_container_patch(
+    draft: &mut ComponentDraft,
+    workload_pointer: &Pointer,
+    field_pointer: &Pointer,
+    patch: &Value,
+) {
     for (key, value) in patch.as_object().into_iter().flatten() {
         let (workload_pointer, field_pointer) = (workload_pointer.key(key), field_pointer.key(key));
         match value {
-            Value::Object(_) => merge(draft, &workload_pointer, &field_pointer, value),
+            Value::Object(_) => merge_container_patch(draft, &workload_pointer, &field_pointer, value),
             Value::Array(_) if ["env", "volumeMounts", "ports"].contains(&key.as_str()) => {
-                draft.append(workload_pointer.as_str(), field_pointer.as_str());
+                draft.append_items_from_resource_list(workload_pointer.as_str(), field_pointer.as_str());
             }
             // The operator's Go types omit a zero, so a timing of 0 overrides nothing.
             Value::Number(number) if number.as_u64() == Some(0) && key.ends_with("Seconds") => {}
             Value::Null => {}
-            _ => draft.copy(workload_pointer.as_str(), field_pointer.as_str()),
+            _ => draft.copy_field_from_resource(workload_pointer.as_str(), field_pointer.as_str()),
         }
     }
 }

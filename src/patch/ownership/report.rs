@@ -6,7 +6,7 @@ use super::mark::{self, Entry, Key, Mark};
 use super::marked::ParsedMark;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{ObjectRef, Snapshot, json};
-use crate::operators::{CONTAINER, Field, expand, operator_of};
+use crate::operators::{CONTAINER, ResourceField, expand_into_components, find_operator_of_resource};
 use crate::patch::{container_path, resource};
 
 /// A value that Plimsoll wrote, with the current state of its field.
@@ -27,7 +27,7 @@ pub struct AppliedValue {
 /// Lists the values in the mark of `object`, each with its current state.
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
-    let is_resource = operator_of(&ObjectRef::of(object)).is_some();
+    let is_resource = find_operator_of_resource(&ObjectRef::of(object)).is_some();
     let mut values =
         if is_resource { list_values_applied_to_resource(object) } else { list_values_applied_to_template(object) };
     values.retain(|value| !(value.key.is_request_or_limit() && value.entry.set.is_null())); // The user took these over.
@@ -55,10 +55,12 @@ fn list_values_applied_to_template(object: &Value) -> Vec<AppliedValue> {
 fn list_values_applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
     let mut values = Vec::new();
     for (key, entry) in Mark::of(resource).entries {
-        let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
+        let Some(field) = ResourceField::from_mark_entry(&key.container, &key.path, entry.via.as_deref()) else {
+            continue;
+        };
         values.push(AppliedValue {
             holds: resource::has_marked_value(resource, &field, &entry),
-            now: field.get(resource).filter(|_| entry.via.is_none()),
+            now: field.read_effective_value(resource).filter(|_| entry.via.is_none()),
             limit: min_memory_limit_of_components_using(resource, &field),
             key,
             entry,
@@ -68,10 +70,11 @@ fn list_values_applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
 }
 
 /// Returns the lowest memory limit among the components of `resource` that `field` configures.
-pub(crate) fn min_memory_limit_of_components_using(resource: &Value, field: &Field) -> Option<Value> {
-    let operator = operator_of(&ObjectRef::of(resource))?;
-    let components = expand(resource, &Snapshot::new())?.components;
-    let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));
+pub(crate) fn min_memory_limit_of_components_using(resource: &Value, field: &ResourceField) -> Option<Value> {
+    let operator = find_operator_of_resource(&ObjectRef::of(resource))?;
+    let components = expand_into_components(resource, &Snapshot::new())?.components;
+    let readers =
+        components.iter().filter(|component| operator.is_field_used_by_component(resource, &component.name, field));
     let at = format!("{CONTAINER}/resources/limits/memory");
     readers
         .filter_map(|component| json::at(&component.object, &at))

@@ -11,7 +11,7 @@ use crate::kubernetes::{
 };
 use crate::policy::exception::{Exception, parse_expiry};
 use crate::rules;
-use crate::yaml::{Diagnostic, Path, hint};
+use crate::yaml::{Diagnostic, Path, format_name_suggestion};
 
 /// Parses a `RedisPolicyException` object, or returns all of its errors.
 pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
@@ -89,7 +89,13 @@ fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut V
         None if matches!(workload.api_version.as_str(), "v1" | "apps/v1") => {
             let names: Vec<&str> =
                 Kind::workloads().filter(|kind| !kind.is_defined_by_crd()).map(|kind| kind.name).collect();
-            refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll checks{}", hint(kind, &names)));
+            refuse(
+                "kind",
+                format!(
+                    "`{kind}` is not a kind of workload that Plimsoll checks{}",
+                    format_name_suggestion(kind, &names)
+                ),
+            );
         }
         None => {}
     }
@@ -122,7 +128,7 @@ fn format_unknown_rule_error(rule_id: &str) -> String {
     }
     let custom = if rule_id.contains('*') { "" } else { "; a custom rule is written custom/POLICY/NAME" };
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    let suggestion = hint(rule_id, &ids);
+    let suggestion = format_name_suggestion(rule_id, &ids);
     let more = if suggestion.is_empty() { custom } else { suggestion.as_str() };
     format!("there is no rule `{rule_id}`{more} (`plimsoll rules` lists them)")
 }

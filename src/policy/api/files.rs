@@ -10,17 +10,17 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::defaults::InstallationDefaults;
 use crate::policy::exception::Exception;
 use crate::policy::model::Policy;
-use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents};
+use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, format_name_suggestion, parse_objects};
 
 /// The policies and exceptions that were read from files.
 #[derive(Debug, Default)]
 pub(crate) struct LoadedPolicyFiles {
     pub(crate) policies: Vec<Policy>,
     /// The YAML document of each policy, in the order of `policies`.
-    pub(crate) policy_documents: Vec<Document>,
+    pub(crate) policy_documents: Vec<ObjectWithSource>,
     pub(crate) exceptions: Vec<Exception>,
     /// The YAML document of each exception, in the order of `exceptions`.
-    pub(crate) exception_documents: Vec<Document>,
+    pub(crate) exception_documents: Vec<ObjectWithSource>,
     /// Notes about values in the files that have no effect.
     pub(crate) notes: Vec<Diagnostic>,
 }
@@ -32,7 +32,7 @@ pub(crate) fn load_policy_files(
 ) -> Result<LoadedPolicyFiles, Diagnostics> {
     let (mut loaded, mut errors) = (LoadedPolicyFiles::default(), Vec::new());
     for (file, text) in files {
-        let documents = read_documents(file, text);
+        let documents = parse_objects(file, text);
         if documents.objects.is_empty() && documents.errors.is_empty() {
             errors.push(Diagnostic::of_file(file, format!("holds no {POLICY}")));
         }
@@ -49,13 +49,13 @@ pub(crate) fn load_policy_files(
 
 impl LoadedPolicyFiles {
     /// Adds the policy or exception in a YAML document, and returns the document's errors.
-    fn add_document(&mut self, defaults: &InstallationDefaults, document: Document) -> Vec<Diagnostic> {
-        let mut errors = document.misread.clone();
+    fn add_document(&mut self, defaults: &InstallationDefaults, document: ObjectWithSource) -> Vec<Diagnostic> {
+        let mut errors = document.tag_diagnostics.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
         // Errors that only follow from a value which YAML misread are not reported separately.
         let object_errors = self.add_policy_or_exception(defaults, &document.value).into_iter();
-        errors.extend(object_errors.filter(|error| !misread.contains(&error.path.in_text().0)));
-        let errors = document.with_spans(errors);
+        errors.extend(object_errors.filter(|error| !misread.contains(&error.path.split_character_offset().0)));
+        let errors = document.locate_diagnostics(errors);
         if self.exceptions.len() > self.exception_documents.len() {
             self.exception_documents.push(document);
         } else if self.policies.len() > self.policy_documents.len() {
@@ -95,7 +95,7 @@ fn report_unknown_top_level_fields(object: &Value) -> Vec<Diagnostic> {
     let mut errors = Vec::new();
     for (key, _) in object.as_object().into_iter().flatten() {
         if !KNOWN.contains(&key.as_str()) {
-            let message = format!("there is no field `{key}`{}", hint(key, &KNOWN));
+            let message = format!("there is no field `{key}`{}", format_name_suggestion(key, &KNOWN));
             errors.push(Diagnostic::new(Path::root(key), message));
         }
     }

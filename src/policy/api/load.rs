@@ -17,7 +17,7 @@ use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
-use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
+use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_name_suggestion};
 
 /// Loads a shipped profile, pinned to a ruleset if one is given.
 pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
@@ -34,13 +34,13 @@ fn load_profile_without_ruleset_cap(name: &str) -> Result<Policy, Diagnostics> {
         return Err(Diagnostic::of_file("profile", message).into());
     };
     let file = format!("policies/{name}.yaml");
-    let documents = yaml::read_documents(&file, text);
+    let documents = yaml::parse_objects(&file, text);
     let Some(document) = documents.objects.first() else {
         return Err(Diagnostic::of_file(&file, "holds no policy").into());
     };
     let mut diagnostics = Vec::new();
     let policy = build_policy(&document.value, Some(Policy::new_without_rules(name)), &mut diagnostics);
-    policy.ok_or_else(|| Diagnostics(document.with_spans(diagnostics)))
+    policy.ok_or_else(|| Diagnostics(document.locate_diagnostics(diagnostics)))
 }
 
 /// Returns an error if `policy` has the same name or priority as one of `others`.
@@ -178,7 +178,7 @@ fn check_write_to_conflicts_with_delivery(
 
 fn format_unknown_rule_error(rule_id: &str) -> String {
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists them)", hint(rule_id, &ids))
+    format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists them)", format_name_suggestion(rule_id, &ids))
 }
 
 fn merge_write_load_settings(raw: &RawMaxmemory, base: Writes) -> Writes {

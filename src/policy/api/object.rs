@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::schema::{API_VERSION, EXCEPTION, POLICY};
 use super::validate::{describe_value_for_error, remove_invalid_fields, validate_against_schema};
 use crate::kubernetes::{is_dns_subdomain, json};
-use crate::yaml::{Diagnostic, Path, hint};
+use crate::yaml::{Diagnostic, Path, format_name_suggestion};
 
 pub(crate) fn find_string_at<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
     json::at(object, pointer).and_then(Value::as_str)
@@ -71,9 +71,10 @@ pub(crate) fn find_wrong_kind_error(object: &Value) -> Option<Diagnostic> {
         (Some(version), Some(kind)) if POLICY_KINDS.contains(&kind) => {
             (Path::root("apiVersion"), format!("`{version}` has no {kind}; write {API_VERSION}"))
         }
-        (Some(API_VERSION), Some(kind)) => {
-            (Path::root("kind"), format!("there is no kind `{kind}` in {API_VERSION}{}", hint(kind, &POLICY_KINDS)))
-        }
+        (Some(API_VERSION), Some(kind)) => (
+            Path::root("kind"),
+            format!("there is no kind `{kind}` in {API_VERSION}{}", format_name_suggestion(kind, &POLICY_KINDS)),
+        ),
         (version, kind) => {
             let found = [version, kind].into_iter().flatten().collect::<Vec<_>>().join(" ");
             (Path::root("kind"), format!("expected {expected}, found {found}"))
@@ -104,7 +105,7 @@ pub(crate) fn validate_and_deserialize<T: DeserializeOwned>(
     let mut new_errors = Vec::new();
     validate_against_schema(schema, value, at, &mut new_errors);
     let root = Path::root("value");
-    let places = new_errors.iter().map(|error| error.path.from(at).under(&root));
+    let places = new_errors.iter().map(|error| error.path.relative_to_or_self(at).prefixed_with(&root));
     let valid_part = remove_invalid_fields(json!({"value": value}), places)["value"].take();
     let result = T::deserialize(valid_part);
     if let (Err(error), true) = (&result, new_errors.is_empty()) {

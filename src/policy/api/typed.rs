@@ -5,14 +5,14 @@ use serde::de::DeserializeOwned;
 
 use super::crd;
 use super::object::{remove_null_fields, validate_and_deserialize};
-use crate::yaml::{Diagnostic, Diagnostics, Document, Path, read_documents};
+use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, parse_objects};
 
 /// A value read from a YAML file, with the parsed document that gives diagnostics their lines and columns.
 #[derive(Debug)]
 pub struct Typed<T> {
     /// The deserialized value.
     pub value: T,
-    document: Document,
+    document: ObjectWithSource,
 }
 
 impl<T: DeserializeOwned + JsonSchema> Typed<T> {
@@ -21,7 +21,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
     /// # Errors
     /// Returns a diagnostic, with its source location, for every syntax or schema error.
     pub fn read(file_name: &str, text: &str) -> Result<Self, Diagnostics> {
-        let mut documents = read_documents(file_name, text);
+        let mut documents = parse_objects(file_name, text);
         if !documents.errors.is_empty() {
             return Err(Diagnostics(documents.errors));
         }
@@ -35,10 +35,10 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
         };
         let mut value = document.value.clone();
         remove_null_fields(&mut value);
-        let mut errors = document.misread.clone();
+        let mut errors = document.tag_diagnostics.clone();
         match validate_and_deserialize(&value, &crd::generate_schema::<T>(), &Path::default(), &mut errors) {
             Some(value) if errors.is_empty() => Ok(Self { value, document }),
-            _ => Err(Diagnostics(document.with_spans(errors))),
+            _ => Err(Diagnostics(document.locate_diagnostics(errors))),
         }
     }
 }
@@ -47,6 +47,6 @@ impl<T> Typed<T> {
     /// Adds the file name and the source spans to these diagnostics.
     #[must_use]
     pub fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        self.document.with_spans(errors)
+        self.document.locate_diagnostics(errors)
     }
 }

@@ -5,7 +5,7 @@
 use serde_json::{Map, Value};
 
 use super::schema::KEY_NOUN_KEYWORD;
-use crate::yaml::{Diagnostic, Path, Segment, find_near, hint};
+use crate::yaml::{Diagnostic, Path, Segment, find_similar_name, format_name_suggestion};
 
 /// Appends to `errors` every violation of `schema` in `value`. `path` is the position of `value` in its document.
 pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
@@ -64,7 +64,7 @@ fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Pa
 
 fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun: &str) -> String {
     let listing_hint = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
-    match (valid_names, hint(unknown_name, valid_names)) {
+    match (valid_names, format_name_suggestion(unknown_name, valid_names)) {
         ([], _) => format!("; it takes no {noun}s"),
         (_, hint) => format!("{hint}{listing_hint}"),
     }
@@ -95,8 +95,8 @@ fn check_value_is_allowed(allowed: &[&str], allows_mapping: bool, value: &Value)
         Value::String(word) if allowed.contains(&word.as_str()) => None,
         Value::Object(_) if allows_mapping => None,
         Value::String(word) => {
-            let hint = hint(word, allowed);
-            let choices = if find_near(word, allowed).is_some() {
+            let hint = format_name_suggestion(word, allowed);
+            let choices = if find_similar_name(word, allowed).is_some() {
                 format!(" (one of {}{or_mapping})", allowed.join(", "))
             } else {
                 String::new()

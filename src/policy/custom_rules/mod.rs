@@ -21,7 +21,7 @@ pub(crate) use self::workload::can_rules_read_related_kind;
 use self::workload::{LANGUAGE, SERVERS_FIELD};
 use super::action::Action;
 use super::api::keywords::UNTYPED;
-use crate::cel::{self, EvalError, Expression};
+use crate::cel::{self, CelExpression, EvalError};
 use crate::kubernetes::{MAX_LABEL_BYTES, Pointer, is_valid_custom_rule_name};
 use crate::purpose::KnownPurpose;
 use crate::rules::{Finding, Identity, RuleId, Scene, Severity, UNKNOWN_FACT};
@@ -69,8 +69,8 @@ pub(crate) struct CustomRule {
     severity: Severity,
     action: Action,
     message: String,
-    expression: Arc<Expression>,
-    message_expression: Option<Arc<Expression>>,
+    expression: Arc<CelExpression>,
+    message_expression: Option<Arc<CelExpression>>,
 }
 
 /// Compiles the custom rules of a policy, and appends their errors to `diagnostics`. A rule whose expressions don't
@@ -100,12 +100,13 @@ pub(crate) fn compile_custom_rules(
         );
         let expression = take_expression_or_report_error(
             &path.key("expression"),
-            Expression::condition(&LANGUAGE, &raw.expression),
+            CelExpression::compile_condition(&LANGUAGE, &raw.expression),
             diagnostics,
         );
         // The message expression is type-checked against the condition, so an invalid condition leaves it unchecked.
         let Some(expression) = expression else { continue };
-        let message = raw.message_expression.as_ref().map(|text| Expression::message(&LANGUAGE, text, &expression));
+        let message =
+            raw.message_expression.as_ref().map(|text| CelExpression::compile_message(&LANGUAGE, text, &expression));
         let message = message
             .map(|message| take_expression_or_report_error(&path.key("messageExpression"), message, diagnostics));
         if message.as_ref().is_some_and(Option::is_none) {
@@ -135,13 +136,13 @@ pub(crate) fn compile_custom_rules(
 /// Returns the compiled expression; on an error, appends a diagnostic at the faulty character and returns `None`.
 fn take_expression_or_report_error(
     field_path: &Path,
-    expression: Result<Expression, cel::CompileError>,
+    expression: Result<CelExpression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Expression> {
+) -> Option<CelExpression> {
     match expression {
         Ok(expression) => Some(expression),
         Err(error) => {
-            let path = error.at.map_or_else(|| field_path.clone(), |place| field_path.character(place.characters));
+            let path = error.at.map_or_else(|| field_path.clone(), |place| field_path.at_character(place.characters));
             diagnostics.push(Diagnostic::new(path, error.to_string()));
             None
         }
@@ -186,8 +187,8 @@ impl CustomRule {
     }
 
     fn reads_server_count(&self) -> bool {
-        self.expression.reads(SERVERS_FIELD)
-            || self.message_expression.as_ref().is_some_and(|message| message.reads(SERVERS_FIELD))
+        self.expression.reads_fact(SERVERS_FIELD)
+            || self.message_expression.as_ref().is_some_and(|message| message.reads_fact(SERVERS_FIELD))
     }
 
     fn max_evaluation_steps(&self) -> u64 {
@@ -200,10 +201,11 @@ impl CustomRule {
         if workload.is_dragonfly() {
             return; // Custom rules are written for Redis' model.
         }
-        match self.expression.holds(context) {
+        match self.expression.evaluate_to_bool(context) {
             Ok(true) => {}
             Ok(false) => {
-                let computed = self.message_expression.as_ref().and_then(|computed| computed.text(context).ok());
+                let computed =
+                    self.message_expression.as_ref().and_then(|computed| computed.evaluate_to_string(context).ok());
                 let message = computed.map(|text| text.trim().to_owned()).filter(|text| is_valid_message(text));
                 let message = message.unwrap_or_else(|| self.message.clone());
                 findings.push(self.build_finding(workload, message));
@@ -221,14 +223,14 @@ impl CustomRule {
     /// Builds the `unknown-fact` finding for a failed evaluation. Its `needs` are those of the unknown facts that the
     /// expression reads, or else describe the error.
     fn build_unknown_fact_finding(&self, workload: &Workload, error: &EvalError) -> Finding {
-        let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads(unknown.fact.field()));
+        let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads_fact(unknown.fact.field()));
         let mut needs: Vec<Needs> = unknown_facts.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
-        let needs = if needs.is_empty() && self.expression.reads(SERVERS_FIELD) {
+        let needs = if needs.is_empty() && self.expression.reads_fact(SERVERS_FIELD) {
             Needs::thing("the other workloads of this Redis, which only `check` and `audit` read")
         } else if needs.is_empty() {
             Needs::thing("an expression that can be answered: {}")
-                .because("the expression can't be evaluated: {}")
+                .with_reason_clause("the expression can't be evaluated: {}")
                 .with(error.to_string())
         } else {
             Needs::All(needs.into())
@@ -298,7 +300,7 @@ impl CustomRuleInput {
 
     /// Returns the CEL evaluation context, which all custom rules of a policy can share.
     pub(crate) fn to_cel_context(&self) -> Context<'_, '_> {
-        LANGUAGE.context(&self.model, &self.unseen)
+        LANGUAGE.build_evaluation_context(&self.model, &self.unseen)
     }
 }
 
@@ -317,7 +319,7 @@ fn read_directive_as_json(workload: &Workload, directive_name: &str) -> Value {
 
 /// A compiled CEL condition outside any policy, for benchmarks and for callers that test many workloads against it.
 #[derive(Debug)]
-pub struct Condition(Expression);
+pub struct Condition(CelExpression);
 
 impl Condition {
     /// Parses and type-checks `text` as the `expression` of a custom rule.
@@ -325,7 +327,7 @@ impl Condition {
     /// # Errors
     /// Returns the syntax or type error, with its position in `text`.
     pub fn parse(text: &str) -> Result<Self, cel::CompileError> {
-        Expression::condition(&LANGUAGE, text).map(Self)
+        CelExpression::compile_condition(&LANGUAGE, text).map(Self)
     }
 
     /// Returns true if the condition is true for `workload`. Each call converts the workload to JSON.
@@ -334,7 +336,7 @@ impl Condition {
     /// Fails if the expression reads an unknown fact, or can't be evaluated.
     pub fn holds(&self, workload: &Workload) -> Result<bool, EvalError> {
         let facts = CustomRuleInput::from_workload(workload);
-        self.0.holds(&facts.to_cel_context())
+        self.0.evaluate_to_bool(&facts.to_cel_context())
     }
 }
 

@@ -3,48 +3,56 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::cel::{Field, FieldType, NAME, field, nullable};
+use crate::cel::{FieldType, MAX_NAME_BYTES, SchemaField, non_null_field, nullable_field};
 use crate::kubernetes::{Pointer, array_at, text_at};
 use crate::workload::{Container, Workload, split_repository_and_tag};
 
 /// The maximum length of a list of Linux capabilities. Linux has 41.
 const MAX_CAPABILITIES: u64 = 64;
 
-pub(super) const SECURITY_CONTEXT: &[Field] = &[
-    nullable("runAsNonRoot", FieldType::Bool, "workload.security_context.runAsNonRoot == true"),
-    nullable("runAsUser", FieldType::Int, "workload.security_context.runAsUser != 0"),
-    nullable("runAsGroup", FieldType::Int, "workload.security_context.runAsGroup != 0"),
-    nullable("fsGroup", FieldType::Int, "has(workload.security_context.fsGroup)"),
-    nullable("privileged", FieldType::Bool, "workload.security_context.privileged != true"),
-    nullable("readOnlyRootFilesystem", FieldType::Bool, "workload.security_context.readOnlyRootFilesystem == true"),
-    nullable(
+pub(super) const SECURITY_CONTEXT: &[SchemaField] = &[
+    nullable_field("runAsNonRoot", FieldType::Bool, "workload.security_context.runAsNonRoot == true"),
+    nullable_field("runAsUser", FieldType::Int, "workload.security_context.runAsUser != 0"),
+    nullable_field("runAsGroup", FieldType::Int, "workload.security_context.runAsGroup != 0"),
+    nullable_field("fsGroup", FieldType::Int, "has(workload.security_context.fsGroup)"),
+    nullable_field("privileged", FieldType::Bool, "workload.security_context.privileged != true"),
+    nullable_field(
+        "readOnlyRootFilesystem",
+        FieldType::Bool,
+        "workload.security_context.readOnlyRootFilesystem == true",
+    ),
+    nullable_field(
         "allowPrivilegeEscalation",
         FieldType::Bool,
         "workload.security_context.allowPrivilegeEscalation == false",
     ),
-    nullable("seccomp_profile", FieldType::Text(NAME), "workload.security_context.seccomp_profile == 'RuntimeDefault'"),
-    field(
+    nullable_field(
+        "seccomp_profile",
+        FieldType::Text(MAX_NAME_BYTES),
+        "workload.security_context.seccomp_profile == 'RuntimeDefault'",
+    ),
+    non_null_field(
         "dropped_capabilities",
-        FieldType::List(&FieldType::Text(NAME), MAX_CAPABILITIES),
+        FieldType::List(&FieldType::Text(MAX_NAME_BYTES), MAX_CAPABILITIES),
         "'ALL' in workload.security_context.dropped_capabilities",
     ),
 ];
 
-pub(super) const PURPOSE: &[Field] = &[
-    Field {
-        words: &["cache", "queue", "store"],
-        ..nullable("value", FieldType::Word, "workload.purpose.value != 'queue'")
+pub(super) const PURPOSE: &[SchemaField] = &[
+    SchemaField {
+        allowed_values: &["cache", "queue", "store"],
+        ..nullable_field("value", FieldType::Keyword, "workload.purpose.value != 'queue'")
     },
-    Field {
-        words: &["annotation", "policy", "release", "settings", "labels", "client"],
-        ..nullable("source", FieldType::Word, "workload.purpose.source == 'annotation'")
+    SchemaField {
+        allowed_values: &["annotation", "policy", "release", "settings", "labels", "client"],
+        ..nullable_field("source", FieldType::Keyword, "workload.purpose.source == 'annotation'")
     },
 ];
 
-pub(super) const VERSION: &[Field] = &[
-    nullable("major", FieldType::Int, "has(workload.version.major) && workload.version.major >= 7"),
-    nullable("minor", FieldType::Int, "workload.version.major != 7 || workload.version.minor != 0"),
-    nullable("patch", FieldType::Int, "has(workload.version.patch)"),
+pub(super) const VERSION: &[SchemaField] = &[
+    nullable_field("major", FieldType::Int, "has(workload.version.major) && workload.version.major >= 7"),
+    nullable_field("minor", FieldType::Int, "workload.version.major != 7 || workload.version.minor != 0"),
+    nullable_field("patch", FieldType::Int, "has(workload.version.patch)"),
 ];
 
 /// Adds to `model` the labels of the object and of its Pod template, and their annotations with `annotation_keys`.
@@ -84,7 +92,7 @@ fn merge_security_contexts(pod: &Value, container: &Value) -> Value {
     let mut context = Map::new();
     for spec in [pod, container] {
         let declared = &spec["securityContext"];
-        for Field { name, .. } in SECURITY_CONTEXT {
+        for SchemaField { name, .. } in SECURITY_CONTEXT {
             let value = match *name {
                 "seccomp_profile" => &declared["seccompProfile"]["type"],
                 "dropped_capabilities" => &declared["capabilities"]["drop"],

@@ -3,10 +3,10 @@
 
 use serde_json::{Value, json};
 
-use crate::cel::Sample;
+use crate::cel::SampleModel;
 
 /// Lists the sample models on which every CEL expression is tried.
-pub(crate) fn list_sample_models() -> Vec<Sample> {
+pub(crate) fn list_sample_models() -> Vec<SampleModel> {
     let facts = [
         "maxmemory_bytes",
         "maxmemory_policy",
@@ -16,7 +16,7 @@ pub(crate) fn list_sample_models() -> Vec<Sample> {
         "governing_service_headless",
         "topology",
     ];
-    let sample = |name, model, unseen: &[&'static str]| Sample { name, model, unseen: unseen.to_vec() };
+    let sample = |name, model, unseen: &[&'static str]| SampleModel { name, model, unseen: unseen.to_vec() };
     vec![
         sample("in which everything is set", build_full_model(), &[]),
         sample("in which nothing is set", build_empty_model(), &[]),

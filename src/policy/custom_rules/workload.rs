@@ -7,17 +7,20 @@ use std::sync::LazyLock;
 
 use super::on_demand::{PURPOSE, SECURITY_CONTEXT, VERSION};
 use super::{samples, words};
-use crate::cel::{Amounts, Field, FieldType, Language, NAME, Schema, field, nullable, one_of, unseen_as, unseen_with};
+use crate::cel::{
+    CelLanguage, CelSchema, FieldType, MAX_NAME_BYTES, QuantityFormat, SchemaField, non_null_field, nullable_field,
+    unknown_if_fact_is_unknown, unknown_if_value_equals, with_allowed_values,
+};
 use crate::kubernetes::{self, Quantity};
-use crate::yaml::hint_within;
+use crate::yaml::format_name_suggestion_with_limit;
 
 /// The CEL environment in which custom rules are compiled and evaluated.
-pub(crate) static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
-    Language::new::<Quantities>(Schema {
+pub(crate) static LANGUAGE: LazyLock<CelLanguage> = LazyLock::new(|| {
+    CelLanguage::new::<Quantities>(CelSchema {
         variable: "workload",
         fields: WORKLOAD,
         example: "workload.quorum",
-        hint: |name, names| hint_within(MAX_NAMES_IN_HINT, name, names),
+        hint: |name, names| format_name_suggestion_with_limit(MAX_NAMES_IN_HINT, name, names),
         samples: samples::list_sample_models,
     })
 });
@@ -41,7 +44,7 @@ const MAX_ACCESS_MODES: u64 = 8;
 /// Parses and formats Kubernetes quantities, such as `512Mi`, for the CEL functions `quantity` and `formatQuantity`.
 struct Quantities;
 
-impl Amounts for Quantities {
+impl QuantityFormat for Quantities {
     fn parse(text: &str) -> Option<i64> {
         Quantity::parse(text).ok()?.bytes().and_then(|bytes| i64::try_from(bytes).ok())
     }
@@ -52,275 +55,322 @@ impl Amounts for Quantities {
 }
 
 /// The fields of the CEL variable `workload`. `inspect` prints only the fields before `labels`.
-pub(crate) const WORKLOAD: &[Field] = &[
-    field("apiVersion", FieldType::Text(NAME), "workload.apiVersion == 'apps/v1'"),
-    one_of(words::KINDS, field("kind", FieldType::Text(NAME), "workload.kind == 'StatefulSet'")),
-    field("namespace", FieldType::Text(NAME), "workload.namespace != 'default'"),
-    field("name", FieldType::Text(NAME), "!workload.name.startsWith('test-')"),
-    one_of(words::FLAVOURS, field("flavour", FieldType::Text(NAME), "workload.flavour in ['bitnami', 'official']")),
-    one_of(words::TOPOLOGIES, field("topology", FieldType::Text(NAME), "workload.topology == 'sentinel'")),
-    nullable("replicas", FieldType::Int, "has(workload.replicas) && workload.replicas >= 3"),
-    field(
+pub(crate) const WORKLOAD: &[SchemaField] = &[
+    non_null_field("apiVersion", FieldType::Text(MAX_NAME_BYTES), "workload.apiVersion == 'apps/v1'"),
+    with_allowed_values(
+        words::KINDS,
+        non_null_field("kind", FieldType::Text(MAX_NAME_BYTES), "workload.kind == 'StatefulSet'"),
+    ),
+    non_null_field("namespace", FieldType::Text(MAX_NAME_BYTES), "workload.namespace != 'default'"),
+    non_null_field("name", FieldType::Text(MAX_NAME_BYTES), "!workload.name.startsWith('test-')"),
+    with_allowed_values(
+        words::FLAVOURS,
+        non_null_field("flavour", FieldType::Text(MAX_NAME_BYTES), "workload.flavour in ['bitnami', 'official']"),
+    ),
+    with_allowed_values(
+        words::TOPOLOGIES,
+        non_null_field("topology", FieldType::Text(MAX_NAME_BYTES), "workload.topology == 'sentinel'"),
+    ),
+    nullable_field("replicas", FieldType::Int, "has(workload.replicas) && workload.replicas >= 3"),
+    non_null_field(
         "containers",
         FieldType::List(&FieldType::Object(CONTAINER), MAX_CONTAINERS),
         "workload.containers.exists(c, c.role == 'exporter')",
     ),
-    field("memory", FieldType::Object(MEMORY), "has(workload.memory.limit_bytes)"),
-    nullable(
+    non_null_field("memory", FieldType::Object(MEMORY), "has(workload.memory.limit_bytes)"),
+    nullable_field(
         "maxmemory_bytes",
         FieldType::Int,
         "has(workload.maxmemory_bytes) && workload.maxmemory_bytes <= quantity('8Gi')",
     ),
-    unseen_with(
+    unknown_if_fact_is_unknown(
         "maxmemory_bytes",
-        nullable(
+        nullable_field(
             "maxmemory_origin",
             FieldType::Object(ORIGIN),
             "has(workload.maxmemory_origin) && workload.maxmemory_origin.object.kind == 'ConfigMap'",
         ),
     ),
-    nullable("maxmemory_policy", FieldType::Word, "workload.maxmemory_policy == 'noeviction'"),
-    one_of(words::PERSISTENCES, field("persistence", FieldType::Text(NAME), "workload.persistence in ['aof', 'both']")),
-    nullable("storage", FieldType::Object(STORAGE), "!has(workload.storage) || workload.storage.source != 'empty-dir'"),
-    nullable("sentinels", FieldType::Int, "workload.sentinels == null || workload.sentinels % 2 == 1"),
-    nullable("quorum", FieldType::Int, "workload.quorum == null || workload.quorum >= 2"),
-    nullable(
+    nullable_field("maxmemory_policy", FieldType::Keyword, "workload.maxmemory_policy == 'noeviction'"),
+    with_allowed_values(
+        words::PERSISTENCES,
+        non_null_field("persistence", FieldType::Text(MAX_NAME_BYTES), "workload.persistence in ['aof', 'both']"),
+    ),
+    nullable_field(
+        "storage",
+        FieldType::Object(STORAGE),
+        "!has(workload.storage) || workload.storage.source != 'empty-dir'",
+    ),
+    nullable_field("sentinels", FieldType::Int, "workload.sentinels == null || workload.sentinels % 2 == 1"),
+    nullable_field("quorum", FieldType::Int, "workload.quorum == null || workload.quorum >= 2"),
+    nullable_field(
         "governing_service",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "workload.kind != 'StatefulSet' || has(workload.governing_service)",
     ),
-    nullable("governing_service_headless", FieldType::Bool, "workload.governing_service_headless != false"),
-    field("probes", FieldType::Object(PROBES), "has(workload.probes.readiness.periodSeconds)"),
-    field(
+    nullable_field("governing_service_headless", FieldType::Bool, "workload.governing_service_headless != false"),
+    non_null_field("probes", FieldType::Object(PROBES), "has(workload.probes.readiness.periodSeconds)"),
+    non_null_field(
         "unknown",
         FieldType::List(&FieldType::Object(UNKNOWN), MAX_CONTAINERS),
         "!workload.unknown.exists(u, u.fact == 'persistence')",
     ),
-    field(
+    non_null_field(
         "assumed",
         FieldType::List(&FieldType::Object(ASSUMED), MAX_CONTAINERS),
         "!workload.assumed.exists(a, a.fact == 'maxmemory_bytes')",
     ),
-    field("labels", FieldType::Map(NAME), "workload.labels['team'] != null"),
-    field("pod_labels", FieldType::Map(NAME), "'app.kubernetes.io/name' in workload.pod_labels"),
-    Field {
+    non_null_field("labels", FieldType::Map(MAX_NAME_BYTES), "workload.labels['team'] != null"),
+    non_null_field("pod_labels", FieldType::Map(MAX_NAME_BYTES), "'app.kubernetes.io/name' in workload.pod_labels"),
+    SchemaField {
         secret: true,
-        ..field("directives", FieldType::Map(LONG_TEXT_BYTES), "workload.directives['appendfsync'] != 'no'")
+        ..non_null_field("directives", FieldType::Map(LONG_TEXT_BYTES), "workload.directives['appendfsync'] != 'no'")
     },
-    Field {
+    SchemaField {
         secret: true,
-        ..field("annotations", FieldType::Map(LONG_TEXT_BYTES), "'example.com/owner' in workload.annotations")
+        ..non_null_field("annotations", FieldType::Map(LONG_TEXT_BYTES), "'example.com/owner' in workload.annotations")
     },
-    Field {
+    SchemaField {
         secret: true,
-        ..field("pod_annotations", FieldType::Map(LONG_TEXT_BYTES), "workload.pod_annotations['a'] != 'b'")
+        ..non_null_field("pod_annotations", FieldType::Map(LONG_TEXT_BYTES), "workload.pod_annotations['a'] != 'b'")
     },
-    nullable("priority_class", FieldType::Text(NAME), "workload.priority_class == 'critical'"),
-    field("security_context", FieldType::Object(SECURITY_CONTEXT), "workload.security_context.runAsNonRoot == true"),
-    field("version", FieldType::Object(VERSION), "has(workload.version.major) && workload.version.major >= 7"),
-    field("purpose", FieldType::Object(PURPOSE), "has(workload.purpose.value)"),
-    field(
+    nullable_field("priority_class", FieldType::Text(MAX_NAME_BYTES), "workload.priority_class == 'critical'"),
+    non_null_field(
+        "security_context",
+        FieldType::Object(SECURITY_CONTEXT),
+        "workload.security_context.runAsNonRoot == true",
+    ),
+    non_null_field("version", FieldType::Object(VERSION), "has(workload.version.major) && workload.version.major >= 7"),
+    non_null_field("purpose", FieldType::Object(PURPOSE), "has(workload.purpose.value)"),
+    non_null_field(
         "init_containers",
         FieldType::List(&FieldType::Object(INIT_CONTAINER), MAX_CONTAINERS),
         "size(workload.init_containers) <= 2",
     ),
-    nullable(SERVERS_FIELD, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
+    nullable_field(SERVERS_FIELD, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
 ];
 
 /// The name of the server count, the only CEL field that is read from other workloads.
 pub(super) const SERVERS_FIELD: &str = "servers";
 
-const INIT_CONTAINER: &[Field] = &[
-    field("name", FieldType::Text(NAME), "workload.init_containers.all(c, c.name != 'debug')"),
-    field("image", FieldType::Text(LONG_TEXT_BYTES), "workload.init_containers.all(c, !c.image.endsWith(':latest'))"),
+const INIT_CONTAINER: &[SchemaField] = &[
+    non_null_field("name", FieldType::Text(MAX_NAME_BYTES), "workload.init_containers.all(c, c.name != 'debug')"),
+    non_null_field(
+        "image",
+        FieldType::Text(LONG_TEXT_BYTES),
+        "workload.init_containers.all(c, !c.image.endsWith(':latest'))",
+    ),
 ];
 
-const CONTAINER: &[Field] = &[
-    field("name", FieldType::Text(NAME), "workload.containers.all(c, c.name != 'debug')"),
-    field("image", FieldType::Text(LONG_TEXT_BYTES), "workload.containers.all(c, !c.image.endsWith(':latest'))"),
-    unseen_as(
-        "unknown",
-        one_of(words::ROLES, field("role", FieldType::Text(NAME), "workload.containers.exists(c, c.role == 'server')")),
+const CONTAINER: &[SchemaField] = &[
+    non_null_field("name", FieldType::Text(MAX_NAME_BYTES), "workload.containers.all(c, c.name != 'debug')"),
+    non_null_field(
+        "image",
+        FieldType::Text(LONG_TEXT_BYTES),
+        "workload.containers.all(c, !c.image.endsWith(':latest'))",
     ),
-    field(
+    unknown_if_value_equals(
+        "unknown",
+        with_allowed_values(
+            words::ROLES,
+            non_null_field(
+                "role",
+                FieldType::Text(MAX_NAME_BYTES),
+                "workload.containers.exists(c, c.role == 'server')",
+            ),
+        ),
+    ),
+    non_null_field(
         "memory",
         FieldType::Object(MEMORY),
         "workload.containers.all(c, c.memory.request_bytes == c.memory.limit_bytes)",
     ),
-    field(
+    non_null_field(
         "probes",
         FieldType::Object(PROBES),
         "workload.containers.filter(c, c.role == 'sentinel').all(c, has(c.probes.liveness.periodSeconds))",
     ),
 ];
 
-const MEMORY: &[Field] = &[
-    nullable("request_bytes", FieldType::Int, "workload.memory.request_bytes == workload.memory.limit_bytes"),
-    nullable(
+const MEMORY: &[SchemaField] = &[
+    nullable_field("request_bytes", FieldType::Int, "workload.memory.request_bytes == workload.memory.limit_bytes"),
+    nullable_field(
         "limit_bytes",
         FieldType::Int,
         "has(workload.memory.limit_bytes) && workload.memory.limit_bytes >= quantity('512Mi')",
     ),
 ];
 
-const ORIGIN: &[Field] = &[
-    field(
+const ORIGIN: &[SchemaField] = &[
+    non_null_field(
         "object",
         FieldType::Object(OBJECT),
         "!has(workload.maxmemory_origin) || workload.maxmemory_origin.object.kind in ['ConfigMap', 'StatefulSet']",
     ),
-    field(
+    non_null_field(
         "at",
         FieldType::Text(LONG_TEXT_BYTES),
         "has(workload.maxmemory_origin) && workload.maxmemory_origin.at.startsWith('/data/')",
     ),
-    nullable("line", FieldType::Int, "has(workload.maxmemory_origin.line) && workload.maxmemory_origin.line > 1"),
+    nullable_field("line", FieldType::Int, "has(workload.maxmemory_origin.line) && workload.maxmemory_origin.line > 1"),
 ];
 
-const OBJECT: &[Field] = &[
-    field(
+const OBJECT: &[SchemaField] = &[
+    non_null_field(
         "apiVersion",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "has(workload.maxmemory_origin) && workload.maxmemory_origin.object.apiVersion == 'v1'",
     ),
-    field(
+    non_null_field(
         "kind",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "has(workload.maxmemory_origin) && workload.maxmemory_origin.object.kind == 'ConfigMap'",
     ),
-    field(
+    non_null_field(
         "namespace",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "has(workload.maxmemory_origin) && workload.maxmemory_origin.object.namespace == workload.namespace",
     ),
-    field(
+    non_null_field(
         "name",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "!has(workload.maxmemory_origin) || workload.maxmemory_origin.object.name != 'shared-config'",
     ),
 ];
 
-const STORAGE: &[Field] = &[
-    nullable(
+const STORAGE: &[SchemaField] = &[
+    nullable_field(
         "directory",
         FieldType::Text(LONG_TEXT_BYTES),
         "has(workload.storage.directory) && workload.storage.directory == '/data'",
     ),
-    nullable("volume", FieldType::Text(NAME), "has(workload.storage.volume)"),
-    field(
+    nullable_field("volume", FieldType::Text(MAX_NAME_BYTES), "has(workload.storage.volume)"),
+    non_null_field(
         "source",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "has(workload.storage) && workload.storage.source in ['claim-template', 'claim']",
     ),
-    nullable("claim", FieldType::Text(NAME), "!has(workload.storage.claim) || workload.storage.claim != 'shared'"),
-    nullable(
+    nullable_field(
+        "claim",
+        FieldType::Text(MAX_NAME_BYTES),
+        "!has(workload.storage.claim) || workload.storage.claim != 'shared'",
+    ),
+    nullable_field(
         "storage_bytes",
         FieldType::Int,
         "!has(workload.storage.storage_bytes) || workload.storage.storage_bytes >= quantity('1Gi')",
     ),
-    field(
+    non_null_field(
         "access_modes",
-        FieldType::List(&FieldType::Text(NAME), MAX_ACCESS_MODES),
+        FieldType::List(&FieldType::Text(MAX_NAME_BYTES), MAX_ACCESS_MODES),
         "!has(workload.storage) || workload.storage.access_modes.all(m, m != 'ReadWriteMany')",
     ),
-    nullable(
+    nullable_field(
         "storage_class",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "!has(workload.storage) || workload.storage.storage_class != 'standard'",
     ),
 ];
 
-const PROBES: &[Field] = &[
-    nullable("liveness", FieldType::Object(PROBE), "has(workload.probes.liveness)"),
-    nullable("readiness", FieldType::Object(PROBE), "has(workload.probes.readiness)"),
-    nullable("startup", FieldType::Object(PROBE), "!has(workload.probes.startup)"),
+const PROBES: &[SchemaField] = &[
+    nullable_field("liveness", FieldType::Object(PROBE), "has(workload.probes.liveness)"),
+    nullable_field("readiness", FieldType::Object(PROBE), "has(workload.probes.readiness)"),
+    nullable_field("startup", FieldType::Object(PROBE), "!has(workload.probes.startup)"),
 ];
 
-const PROBE: &[Field] = &[
-    nullable(
+const PROBE: &[SchemaField] = &[
+    nullable_field(
         "initialDelaySeconds",
         FieldType::Int,
         "has(workload.probes.liveness.initialDelaySeconds) && workload.probes.liveness.initialDelaySeconds >= 10",
     ),
-    nullable(
+    nullable_field(
         "timeoutSeconds",
         FieldType::Int,
         "has(workload.probes.liveness.timeoutSeconds) && workload.probes.liveness.timeoutSeconds >= 5",
     ),
-    nullable(
+    nullable_field(
         "periodSeconds",
         FieldType::Int,
         "!has(workload.probes.readiness.periodSeconds) || workload.probes.readiness.periodSeconds <= 10",
     ),
-    nullable(
+    nullable_field(
         "successThreshold",
         FieldType::Int,
         "!has(workload.probes.readiness) || workload.probes.readiness.successThreshold in [null, 1]",
     ),
-    nullable(
+    nullable_field(
         "failureThreshold",
         FieldType::Int,
         "has(workload.probes.liveness.failureThreshold) && workload.probes.liveness.failureThreshold >= 5",
     ),
-    nullable(
+    nullable_field(
         "terminationGracePeriodSeconds",
         FieldType::Int,
         "!has(workload.probes.liveness.terminationGracePeriodSeconds)",
     ),
-    nullable("exec", FieldType::Object(EXEC), "has(workload.probes.liveness.exec)"),
-    nullable("httpGet", FieldType::Object(HTTP_GET), "!has(workload.probes.liveness.httpGet)"),
-    nullable("tcpSocket", FieldType::Object(TCP_SOCKET), "!has(workload.probes.readiness.tcpSocket)"),
-    nullable("grpc", FieldType::Object(GRPC), "!has(workload.probes.liveness.grpc)"),
+    nullable_field("exec", FieldType::Object(EXEC), "has(workload.probes.liveness.exec)"),
+    nullable_field("httpGet", FieldType::Object(HTTP_GET), "!has(workload.probes.liveness.httpGet)"),
+    nullable_field("tcpSocket", FieldType::Object(TCP_SOCKET), "!has(workload.probes.readiness.tcpSocket)"),
+    nullable_field("grpc", FieldType::Object(GRPC), "!has(workload.probes.liveness.grpc)"),
 ];
 
-const EXEC: &[Field] = &[Field {
+const EXEC: &[SchemaField] = &[SchemaField {
     secret: true,
-    ..nullable(
+    ..nullable_field(
         "command",
         FieldType::List(&FieldType::Text(MAX_ARGUMENT_BYTES), MAX_ARGUMENTS),
         "!has(workload.probes.liveness.exec.command) || workload.probes.liveness.exec.command.exists(w, w.contains('ping'))",
     )
 }];
 
-const HTTP_GET: &[Field] = &[
-    nullable(
+const HTTP_GET: &[SchemaField] = &[
+    nullable_field(
         "path",
         FieldType::Text(LONG_TEXT_BYTES),
         "!has(workload.probes.liveness.httpGet.path) || workload.probes.liveness.httpGet.path != '/metrics'",
     ),
-    nullable(
+    nullable_field(
         "port",
-        FieldType::Either,
+        FieldType::IntOrString,
         "!has(workload.probes.liveness.httpGet.port) || workload.probes.liveness.httpGet.port != 9121",
     ),
-    nullable(
+    nullable_field(
         "scheme",
-        FieldType::Text(NAME),
+        FieldType::Text(MAX_NAME_BYTES),
         "!has(workload.probes.liveness.httpGet) || workload.probes.liveness.httpGet.scheme == 'HTTPS'",
     ),
-    nullable("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.httpGet.host)"),
+    nullable_field("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.httpGet.host)"),
 ];
 
-const TCP_SOCKET: &[Field] = &[
-    nullable(
+const TCP_SOCKET: &[SchemaField] = &[
+    nullable_field(
         "port",
-        FieldType::Either,
+        FieldType::IntOrString,
         "!has(workload.probes.liveness.tcpSocket.port) || workload.probes.liveness.tcpSocket.port in [6379, 'redis']",
     ),
-    nullable("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.tcpSocket.host)"),
+    nullable_field("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.tcpSocket.host)"),
 ];
 
-const GRPC: &[Field] = &[
-    nullable("port", FieldType::Int, "!has(workload.probes.liveness.grpc.port)"),
-    nullable("service", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.grpc.service)"),
+const GRPC: &[SchemaField] = &[
+    nullable_field("port", FieldType::Int, "!has(workload.probes.liveness.grpc.port)"),
+    nullable_field("service", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.grpc.service)"),
 ];
 
-const UNKNOWN: &[Field] = &[
-    field("fact", FieldType::Text(NAME), "workload.unknown.all(u, u.fact != 'quorum')"),
-    field("needs", FieldType::Text(LONG_TEXT_BYTES), "!workload.unknown.exists(u, u.needs.startsWith('ConfigMap '))"),
+const UNKNOWN: &[SchemaField] = &[
+    non_null_field("fact", FieldType::Text(MAX_NAME_BYTES), "workload.unknown.all(u, u.fact != 'quorum')"),
+    non_null_field(
+        "needs",
+        FieldType::Text(LONG_TEXT_BYTES),
+        "!workload.unknown.exists(u, u.needs.startsWith('ConfigMap '))",
+    ),
 ];
 
-const ASSUMED: &[Field] = &[
-    field("fact", FieldType::Text(NAME), "workload.assumed.all(a, a.fact != 'quorum')"),
-    field("assumption", FieldType::Text(NAME), "!workload.assumed.exists(a, a.assumption.contains('password'))"),
+const ASSUMED: &[SchemaField] = &[
+    non_null_field("fact", FieldType::Text(MAX_NAME_BYTES), "workload.assumed.all(a, a.fact != 'quorum')"),
+    non_null_field(
+        "assumption",
+        FieldType::Text(MAX_NAME_BYTES),
+        "!workload.assumed.exists(a, a.assumption.contains('password'))",
+    ),
 ];

@@ -4,13 +4,13 @@ use serde_json::{Value, json};
 
 use super::VERSION;
 use crate::engine::Outcome;
-use crate::impact::{Change, Impact, Summary, WorkloadImpact};
+use crate::impact::{ImpactSummary, PolicyImpact, UnderBothPolicies, WorkloadImpact};
 use crate::report::format::ToJson;
 use crate::report::saved::SavedNamespace;
 
-impl ToJson for Impact {
+impl ToJson for PolicyImpact {
     fn to_json(&self) -> Value {
-        let summary = Summary::count(&self.workloads);
+        let summary = ImpactSummary::from_workload_impacts(&self.workloads);
         let mut impact = json!({
             "version": VERSION,
             "old": self.policies.old,
@@ -26,7 +26,7 @@ impl ToJson for Impact {
                 "drifting": summary.drifting,
                 "losingValues": summary.losing_values,
                 "givenMaxmemory": summary.given_maxmemory,
-                "leftWithoutMaxmemory": summary.left_without_maxmemory,
+                "leftWithoutMaxmemory": summary.still_without_maxmemory,
             },
         });
         if let (Some(scope), Some(fields)) = (&self.scope, impact.as_object_mut()) {
@@ -42,12 +42,12 @@ fn workload_impact_to_json(workload: &WorkloadImpact) -> Value {
         "policy": {"old": workload.policy.old, "new": workload.policy.new},
         "create": old_and_new_outcome_to_json(&workload.create),
         "rollout": workload.rollout.as_ref().map(old_and_new_outcome_to_json),
-        "changes": workload.changed_paths(),
-        "sideEffects": workload.side_effects(),
+        "changes": workload.list_spec_pointers_changed_at_rollout(),
+        "sideEffects": workload.rollout_side_effects(),
     })
 }
 
-fn old_and_new_outcome_to_json(outcomes: &Change<Outcome>) -> Value {
+fn old_and_new_outcome_to_json(outcomes: &UnderBothPolicies<Outcome>) -> Value {
     json!({"old": outcome_to_json(&outcomes.old), "new": outcome_to_json(&outcomes.new)})
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::Verdict;
+use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
 use crate::report::triage::{
@@ -26,7 +26,7 @@ pub(crate) struct SavedAudit {
     pub(in crate::report) incidents: Vec<Incident>,
     /// The diagnosis of each set of running servers; empty if no servers were queried.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(in crate::report) verdicts: Vec<Verdict>,
+    pub(in crate::report) verdicts: Vec<ServerSetVerdict>,
     pub(in crate::report) running_servers: Vec<RunningServer>,
     pub(in crate::report) next_steps: Vec<AuditNextStep>,
 }

@@ -7,7 +7,7 @@ use serde_json::error::Category;
 
 use super::undated::add_fields_missing_in_first_release;
 use super::{SavedReport, VERSION};
-use crate::yaml::decode;
+use crate::yaml::decode_file;
 
 const NOT_A_REPORT_MESSAGE: &str = "is not a report of `plimsoll check` or `plimsoll audit` with `-o json`";
 
@@ -60,7 +60,8 @@ impl SavedReport {
         if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
             return Self::parse_utf8_json(text);
         }
-        let (text, _) = decode(text.to_vec()).map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
+        let (text, _) =
+            decode_file(text.to_vec()).map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
         Self::parse_utf8_json(text.as_bytes())
     }
 

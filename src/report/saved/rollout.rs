@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::impact::{NamespaceMemory, Quota, Remaining, SideEffects};
+use crate::impact::{MemoryQuota, NamespaceMemory, QuotaRemainder, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
 
@@ -102,11 +102,11 @@ impl SavedNamespace {
 }
 
 impl SavedQuota {
-    fn new(quota: &Quota) -> Self {
+    fn new(quota: &MemoryQuota) -> Self {
         let remaining = quota.remaining.as_ref().ok();
-        let assumes = remaining
-            .filter(|remaining| remaining.assumes_no_default_class)
-            .map(|_| format!("Pods that name no PriorityClass have none: {}", Remaining::ASSUMPTION));
+        let assumes = remaining.filter(|remaining| remaining.assumes_no_default_class).map(|_| {
+            format!("Pods that name no PriorityClass have none: {}", QuotaRemainder::NO_DEFAULT_PRIORITY_CLASS)
+        });
         Self {
             name: quota.name.clone(),
             hard_bytes: quota.hard,

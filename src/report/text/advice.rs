@@ -32,7 +32,9 @@ impl Page<'_> {
     /// Writes a warning or a failure if inputs that may run Redis were not judged, and so are missing from the totals.
     pub(super) fn write_unjudged_inputs_warning(&mut self, report: &RunReport) -> io::Result<()> {
         let servers: Vec<_> = report.unjudged.iter().filter(|input| report.may_miss_redis_server_in(input)).collect();
-        let Some(ruleset) = servers.iter().map(|input| input.ruleset_to_fail()).min() else { return Ok(()) };
+        let Some(ruleset) = servers.iter().map(|input| input.first_ruleset_that_fails_check()).min() else {
+            return Ok(());
+        };
         let message = match servers.len() {
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),

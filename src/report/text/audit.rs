@@ -4,7 +4,7 @@ use std::io;
 
 use anstyle::{AnsiColor, Style};
 
-use crate::diagnosis::{ServingState, Verdict};
+use crate::diagnosis::{ServerSetVerdict, ServingState};
 use crate::kubernetes::to_printable_line;
 use crate::policy::Action;
 use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_indent};
@@ -163,9 +163,9 @@ impl Page<'_> {
 
     /// Writes the verdicts on running servers that are not already shown as incidents, the worst first.
     pub(super) fn write_server_verdicts(&mut self, report: &RunReport, is_collapsed: bool) -> io::Result<()> {
-        let mut verdicts: Vec<&Verdict> =
+        let mut verdicts: Vec<&ServerSetVerdict> =
             report.list_shown_workloads().filter_map(|(_, assessment)| assessment.verdict.as_ref()).collect();
-        verdicts.retain(|verdict| !verdict.diagnosis.is_incident());
+        verdicts.retain(|verdict| !verdict.diagnosis.should_report_as_incident());
         if is_collapsed && report.has_too_many_workloads_for_details() {
             // Servers that are serving are only counted, below the table of workloads.
             verdicts.retain(|verdict| !is_serving(verdict));
@@ -177,11 +177,11 @@ impl Page<'_> {
         let omitted =
             verdicts.split_off(if is_collapsed { verdicts.len().min(MAX_WORKLOADS_IN_FULL) } else { verdicts.len() });
         writeln!(self.out, "{BOLD}Running servers{BOLD:#}")?;
-        for Verdict { workload, diagnosis, .. } in verdicts {
-            self.write_wrapped(&format!("{workload}: {}: {}", diagnosis.state.words(), diagnosis.message), 2)?;
+        for ServerSetVerdict { workload, diagnosis, .. } in verdicts {
+            self.write_wrapped(&format!("{workload}: {}: {}", diagnosis.state.display_name(), diagnosis.message), 2)?;
         }
         for alike in omitted.chunk_by(|first, other| first.diagnosis.state == other.diagnosis.state) {
-            let state = alike.first().map_or("", |verdict| verdict.diagnosis.state.words());
+            let state = alike.first().map_or("", |verdict| verdict.diagnosis.state.display_name());
             writeln!(self.out, "  and {} more: {state}", alike.len())?;
         }
         writeln!(self.out)
@@ -288,7 +288,7 @@ impl Page<'_> {
     }
 }
 
-fn is_serving(verdict: &Verdict) -> bool {
+fn is_serving(verdict: &ServerSetVerdict) -> bool {
     verdict.diagnosis.state == ServingState::Serving
 }
 

@@ -3,16 +3,17 @@
 use std::io;
 
 use crate::impact::{
-    Change, Impact, NamespaceMemory, Quota, Remaining, RuleChanges, SideEffects, Summary, WorkloadImpact,
+    ImpactSummary, MemoryQuota, NamespaceMemory, PolicyImpact, QuotaRemainder, RuleChanges, SideEffects,
+    UnderBothPolicies, WorkloadImpact,
 };
 use crate::kubernetes::to_printable_line;
 use crate::report::format::ToText;
 use crate::report::page::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
 
-impl ToText for Impact {
+impl ToText for PolicyImpact {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        let Change { old, new } = &self.policies;
+        let UnderBothPolicies { old, new } = &self.policies;
         let workloads = format_count_with_noun(self.workloads.len(), "Redis workload");
         let namespace = self.scope.as_ref().map(|scope| scope.namespace.as_deref().map(to_printable_line));
         let scope = match &namespace {
@@ -23,7 +24,7 @@ impl ToText for Impact {
         writeln!(
             page.out,
             "{new} instead of {old}: {workloads} in {}{scope}",
-            format_count_with_noun(self.objects, "object")
+            format_count_with_noun(self.object_count, "object")
         )?;
         let mut unchanged = 0;
         for workload in &self.workloads {
@@ -44,7 +45,7 @@ impl ToText for Impact {
             writeln!(page.out, "\n{}: as before", format_count_with_noun(unchanged, "workload"))?;
         }
         write_added_memory_requests(page, &self.namespaces)?;
-        write_summary(page, &Summary::count(&self.workloads))?;
+        write_summary(page, &ImpactSummary::from_workload_impacts(&self.workloads))?;
         match namespace.flatten() {
             Some(name) => writeln!(page.out, "Only namespace {name} was read; `-A` reads all."),
             None => Ok(()),
@@ -61,14 +62,14 @@ struct WorkloadImpactLines {
 
 impl WorkloadImpactLines {
     fn new(workload: &WorkloadImpact) -> Self {
-        let rollout = workload.rollout.as_ref().map(RuleChanges::between);
+        let rollout = workload.rollout.as_ref().map(RuleChanges::from_old_and_new_outcome);
         let mut rollout = rollout.as_ref().map(format_rule_changes).unwrap_or_default();
-        rollout.extend(format_side_effects(&workload.side_effects()));
-        let changes = workload.changed_paths();
+        rollout.extend(format_side_effects(&workload.rollout_side_effects()));
+        let changes = workload.list_spec_pointers_changed_at_rollout();
         Self {
-            create: format_rule_changes(&RuleChanges::between(&workload.create)),
+            create: format_rule_changes(&RuleChanges::from_old_and_new_outcome(&workload.create)),
             rollout,
-            changes: changes.iter().map(|path| workload.readable_path(path)).collect(),
+            changes: changes.iter().map(|path| workload.format_pointer_for_display(path)).collect(),
         }
     }
 
@@ -121,7 +122,7 @@ pub(super) fn format_side_effects(effects: &SideEffects) -> Vec<String> {
     lines
 }
 
-fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
+fn write_summary(page: &mut Page<'_>, summary: &ImpactSummary) -> io::Result<()> {
     let pods = match summary.changed_at_rollout {
         0 => "no Pods".to_owned(),
         changed => format!("the Pods of {}", format_count_with_noun(changed, "workload")),
@@ -133,14 +134,14 @@ fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
          Nothing restarts by a policy alone: running Pods stay until their next rollout.",
         summary.denied, summary.denied_at_rollout, summary.patched, summary.warned
     )?;
-    let Summary { drifting, losing_values, .. } = *summary;
+    let ImpactSummary { drifting, losing_values, .. } = *summary;
     if drifting + losing_values > 0 {
         writeln!(
             page.out,
             "At that rollout {drifting} will drift, and {losing_values} will lose values that Plimsoll wrote."
         )?;
     }
-    let (given, without) = (summary.given_maxmemory, summary.left_without_maxmemory);
+    let (given, without) = (summary.given_maxmemory, summary.still_without_maxmemory);
     if given + without == 0 {
         return Ok(());
     }
@@ -173,12 +174,16 @@ pub(super) fn write_added_memory_requests(page: &mut Page<'_>, namespaces: &[Nam
         }
     }
     if assumes_no_default_class {
-        writeln!(page.out, "  Pods that name no PriorityClass are taken to have none: {}.", Remaining::ASSUMPTION)?;
+        writeln!(
+            page.out,
+            "  Pods that name no PriorityClass are taken to have none: {}.",
+            QuotaRemainder::NO_DEFAULT_PRIORITY_CLASS
+        )?;
     }
     Ok(())
 }
 
-fn describe_quota(quota: &Quota) -> String {
+fn describe_quota(quota: &MemoryQuota) -> String {
     let hard = format!("quota {} of {}", quota.name, size::format_quantity(quota.hard));
     let remaining = match &quota.remaining {
         Ok(remaining) => remaining,

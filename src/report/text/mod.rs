@@ -131,7 +131,7 @@ impl Page<'_> {
         if !workload.unknown.is_empty() {
             self.write_section_heading("unknown", "", "")?;
             for unknown in &workload.unknown {
-                self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.reason())?;
+                self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.format_reason_clause())?;
             }
         }
         let assumptions = workload.list_assumptions_by_field();
@@ -211,7 +211,7 @@ impl Page<'_> {
         let persistence = match &config.persistence {
             Fact::Set(persistence) => persistence.name().to_owned(),
             Fact::Unset => Persistence::None.name().to_owned(),
-            Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
         };
         self.write_key_value_line(2, "persistence", &persistence)?;
         if let Some(data_storage) = data_storage {
@@ -242,7 +242,7 @@ impl Model {
                 format!("{}, from {}", format_value(&setting.value), self.format_origin(&setting.origin))
             }
             Fact::Unset => unset_text.to_owned(),
-            Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
         }
     }
 
@@ -264,7 +264,7 @@ fn describe_service(governing: &GoverningService) -> String {
         Fact::Set(service) if service.headless => "headless".to_owned(),
         Fact::Set(_) => "not headless".to_owned(),
         Fact::Unset => "not found".to_owned(),
-        Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
+        Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
     };
     format!("{}, {state}", governing.name)
 }
@@ -327,7 +327,7 @@ fn describe_maxmemory_delivery(server: &Container) -> String {
             )
         }
         Delivery::Display(why) => format!("by hand: {why}"),
-        Delivery::Unknown(needs) => format!("unknown: {}", needs.reason()),
+        Delivery::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
     }
 }
 

@@ -2,7 +2,7 @@
 //! expands passwords when the line runs.
 
 use super::commands::{LocalPasswordSource, SuggestedCommandBuilder};
-use crate::diagnosis::{Action, Console, PasswordSource, Target};
+use crate::diagnosis::{ContainerCli, PasswordSource, RecoveryCommand, ServerEndpoint};
 use crate::kubernetes::quote_for_shell;
 
 /// The use of a `redis-cli` command's standard input.
@@ -13,7 +13,7 @@ enum ClientStdin {
 }
 
 impl SuggestedCommandBuilder {
-    pub(super) fn format_actions_as_shell_line(&self, actions: &[Action]) -> String {
+    pub(super) fn format_actions_as_shell_line(&self, actions: &[RecoveryCommand]) -> String {
         let mut commands: Vec<String> = Vec::new();
         for command in actions.iter().map(|action| self.format_action_as_shell_command(action)) {
             if !commands.contains(&command) {
@@ -23,12 +23,12 @@ impl SuggestedCommandBuilder {
         commands.join(" && ")
     }
 
-    fn format_action_as_shell_command(&self, action: &Action) -> String {
+    fn format_action_as_shell_command(&self, action: &RecoveryCommand) -> String {
         match action {
-            Action::Send { to, words } => {
+            RecoveryCommand::Send { to, words } => {
                 self.format_redis_cli_command(to, &format_shell_quoted_arguments(words), ClientStdin::Unused)
             }
-            Action::SendPassword { to, words, of } => {
+            RecoveryCommand::SendPassword { to, words, of } => {
                 let send = self.format_redis_cli_command(
                     to,
                     &format!(" -x{}", format_shell_quoted_arguments(words)),
@@ -36,7 +36,7 @@ impl SuggestedCommandBuilder {
                 );
                 format!("{} | {send}", self.format_command_printing_password(of))
             }
-            Action::KeepCopy { of } => {
+            RecoveryCommand::KeepCopy { of } => {
                 let directory = of.console.as_ref().and_then(|console| console.directory.as_deref()).unwrap_or(".");
                 let start = format!("{directory}/replaced-{}-{}-", of.port, of.host);
                 // The file name includes the time, so that a second run can't overwrite the backup.
@@ -46,14 +46,14 @@ impl SuggestedCommandBuilder {
                     ClientStdin::Unused,
                 )
             }
-            Action::ReturnSlots { node, peers } => self.format_slot_takeover_command(node, peers),
-            Action::WaitWhile { on, line } => {
+            RecoveryCommand::ReturnSlots { node, peers } => self.format_slot_takeover_command(node, peers),
+            RecoveryCommand::WaitWhile { on, line } => {
                 format!(
                     "while {} | grep -q '^{line}'; do sleep 1; done",
                     self.format_redis_cli_command(on, " INFO", ClientStdin::Unused)
                 )
             }
-            Action::FailOver { sentinel, name } => {
+            RecoveryCommand::FailOver { sentinel, name } => {
                 let send = self.format_redis_cli_command(
                     sentinel,
                     &format!(" SENTINEL FAILOVER {}", quote_for_shell(name)),
@@ -61,15 +61,15 @@ impl SuggestedCommandBuilder {
                 );
                 format!("for try in 1 2 3 4 5; do {send} | grep NOGOODSLAVE || break; sleep 3; done")
             }
-            Action::AssignSlots { node } => {
+            RecoveryCommand::AssignSlots { node } => {
                 let host = if node.console.is_some() { "127.0.0.1" } else { node.host.as_str() };
                 let arguments = format!(" --cluster fix {}", quote_for_shell(&format!("{host}:{}", node.port)));
                 format!("yes yes | {}", self.format_redis_cli_command(node, &arguments, ClientStdin::Piped))
             }
-            Action::Kubectl { verb, object, arguments } => {
+            RecoveryCommand::Kubectl { verb, object, arguments } => {
                 format!("{}{}", self.format_kubectl_command(verb, object), format_shell_quoted_arguments(arguments))
             }
-            Action::Debug { pod, image, fields, script, peer } => {
+            RecoveryCommand::Debug { pod, image, fields, script, peer } => {
                 let debug = format!(
                     "echo {} | {} --image {} --profile baseline --custom /dev/stdin --attach -- sh -c {}",
                     quote_for_shell(&fields.to_string()),
@@ -89,7 +89,7 @@ impl SuggestedCommandBuilder {
 
     /// Returns a command that gives `node` the slots of the failed master, and then makes `peers` forget that master.
     /// The peers forget it only if `node` has exactly its slots, since joining the cluster would otherwise drop keys.
-    fn format_slot_takeover_command(&self, node: &Target, peers: &[Target]) -> String {
+    fn format_slot_takeover_command(&self, node: &ServerEndpoint, peers: &[ServerEndpoint]) -> String {
         const ADD: &str = r#"{for (i = 9; i <= NF; i++) {n = split($i, r, "-"); for (s = r[1]; s <= r[n]; s++) print "CLUSTER ADDSLOTS " s}}"#;
         let (table, own) =
             (self.format_cluster_nodes_command(peers.first().unwrap_or(node)), self.format_cluster_nodes_command(node));
@@ -110,11 +110,11 @@ impl SuggestedCommandBuilder {
         commands.join(" && ")
     }
 
-    fn format_cluster_nodes_command(&self, node: &Target) -> String {
+    fn format_cluster_nodes_command(&self, node: &ServerEndpoint) -> String {
         self.format_redis_cli_command(node, " CLUSTER NODES", ClientStdin::Unused)
     }
 
-    fn format_redis_cli_command(&self, target: &Target, arguments: &str, stdin: ClientStdin) -> String {
+    fn format_redis_cli_command(&self, target: &ServerEndpoint, arguments: &str, stdin: ClientStdin) -> String {
         let Some(console) = &target.console else {
             let is_logged_in = !target.needs_password || matches!(self.password, LocalPasswordSource::Variable);
             let login = if is_logged_in {
@@ -151,7 +151,7 @@ impl SuggestedCommandBuilder {
         }
     }
 
-    fn format_kubectl_exec_command(&self, console: &Console, flags: &str, command: &str) -> String {
+    fn format_kubectl_exec_command(&self, console: &ContainerCli, flags: &str, command: &str) -> String {
         format!(
             "{} -c {}{flags} -- {command}",
             self.format_kubectl_command("exec", &console.pod),
@@ -159,9 +159,9 @@ impl SuggestedCommandBuilder {
         )
     }
 
-    fn format_command_printing_password(&self, target: &Target) -> String {
+    fn format_command_printing_password(&self, target: &ServerEndpoint) -> String {
         match &target.console {
-            Some(console @ Console { password: Some(source), .. }) => self.format_kubectl_exec_command(
+            Some(console @ ContainerCli { password: Some(source), .. }) => self.format_kubectl_exec_command(
                 console,
                 "",
                 &format!(

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnosis::{Cure, ServingState, Verdict};
+use crate::diagnosis::{RecoveryStep, ServerSetVerdict, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::rules::{Harm, OutageCause};
 
@@ -17,7 +17,7 @@ pub(crate) struct WorkloadHistory {
     pub(crate) incidents: Vec<Incident>,
     pub(crate) adoption: AdoptionState,
     /// The verdict on the running servers; `None` unless they were queried and this workload leads their set.
-    pub(crate) verdict: Option<Verdict>,
+    pub(crate) verdict: Option<ServerSetVerdict>,
 }
 
 /// The progress of `plimsoll adopt` on a workload.
@@ -70,7 +70,7 @@ pub(crate) struct Incident {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log_command: Option<String>,
     #[serde(skip)]
-    pub(crate) recovery: Option<Cure>,
+    pub(crate) recovery: Option<RecoveryStep>,
     /// The kind of harm that a finding's rule must lead to for the finding to be a possible cause of this incident.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
@@ -213,7 +213,7 @@ impl Incident {
 /// Returns true if the servers of a workload do not serve, or if none of its Pods works.
 pub(in crate::report) fn is_outage<'a>(
     incidents: impl IntoIterator<Item = &'a Incident>,
-    verdict: Option<&Verdict>,
+    verdict: Option<&ServerSetVerdict>,
     replicas: Option<u64>,
 ) -> bool {
     let mut failing = BTreeSet::new();

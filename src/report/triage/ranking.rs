@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::incident::Incident;
-use crate::diagnosis::Verdict;
+use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
 
 /// The parts of a report that only an audit has.
@@ -44,7 +44,7 @@ pub(crate) enum WorkloadRisk {
 pub(crate) struct RiskAssessment {
     pub(crate) risk: WorkloadRisk,
     pub(crate) incidents: Vec<Incident>,
-    pub(crate) verdict: Option<Verdict>,
+    pub(crate) verdict: Option<ServerSetVerdict>,
     pub(crate) growth: DataGrowthOutlook,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) memory_usage_percent: Option<u64>,

@@ -38,7 +38,7 @@ impl RiskAssessment {
         // The audit connects by another route than clients do, so a finding that blocks clients makes the verdict
         // worse.
         if let (Some(verdict), Some(finding)) = (&mut verdict, find_high_severity_finding(checked, Harm::Unreachable)) {
-            verdict.worsen(&Diagnosis::unknown(format!(
+            verdict.replace_diagnosis_if_worse(&Diagnosis::unknown(format!(
                 "it takes writes, but clients may not get through: see {}",
                 finding.rule
             )));

@@ -6,7 +6,7 @@ use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppre
 use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
-use crate::diagnosis::{Cure, ServingState};
+use crate::diagnosis::{RecoveryStep, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::format_count_with_noun;
@@ -207,8 +207,8 @@ impl TriagedWorkload<'_> {
     }
 }
 
-fn describe_recovery(cure: &Cure, commands: &SuggestedCommandBuilder) -> String {
-    let advice = match &cure.loss {
+fn describe_recovery(cure: &RecoveryStep, commands: &SuggestedCommandBuilder) -> String {
+    let advice = match &cure.data_loss {
         Some(loss) => format!("this step can lose data ({loss}): {}", cure.advice),
         None => cure.advice.clone(),
     };
@@ -218,7 +218,7 @@ fn describe_recovery(cure: &Cure, commands: &SuggestedCommandBuilder) -> String 
             commands.format_actions_as_shell_line(&cure.undo)
         );
     }
-    if cure.changes_manifest() {
+    if cure.changes_field_set_by_manifest() {
         format!("{advice}; make the same change in Git, and {HELM_CONFLICT_ADVICE}")
     } else {
         advice

@@ -59,7 +59,7 @@ impl SceneRule for PurposeNotReadable {
             findings.push(mistake);
         } else if let Some(purpose) = scene.purpose()
             && purpose.is_declared()
-            && !purpose.source.is_seen_at_admission()
+            && !purpose.source.is_visible_to_webhook()
         {
             findings.push(Self::report_missing_purpose_annotation(scene, &server.name, purpose));
         }

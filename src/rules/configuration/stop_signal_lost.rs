@@ -11,7 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::shell::{Link, base_name, mentions_server, outline};
+use crate::shell::{ControlOperator, base_name, list_script_commands, mentions_server_program};
 use crate::workload::{Container, Persistence, split_repository_and_tag};
 
 rule! {
@@ -115,7 +115,7 @@ fn shell_remains_pid_1(scene: &Scene, server: &Container) -> bool {
     }
     // The remaining shells implicitly `exec` the last command, but Bash does not inside an `if` or a `case`.
     let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
-    let is_in_file = !mentions_server(script) && runs_mounted_server_script(scene, container, script);
+    let is_in_file = !mentions_server_program(script) && runs_mounted_server_script(scene, container, script);
     lacks_exec
         && (ends_in_compound
             || is_in_file
@@ -125,14 +125,14 @@ fn shell_remains_pid_1(scene: &Scene, server: &Container) -> bool {
 
 /// Returns true if a script ends by piping the server's output to another program, such as `tee`.
 fn pipes_server_output(script: &str) -> bool {
-    let steps = outline(script).unwrap_or_default();
+    let steps = list_script_commands(script).unwrap_or_default();
     let [.., server, reader] = steps.as_slice() else { return false };
-    reader.link == Link::Pipe && server.words.iter().any(|word| mentions_server(word))
+    reader.preceding_operator == ControlOperator::Pipe && server.words.iter().any(|word| mentions_server_program(word))
 }
 
 /// Returns true if an inline script calls `exec`, or runs other code that may do so, for example through `eval`.
 fn may_call_exec(script: &str) -> bool {
-    let Some(steps) = outline(script) else { return true };
+    let Some(steps) = list_script_commands(script) else { return true };
     let mut programs = steps.iter().filter_map(|step| step.words.first());
     programs.any(|program| matches!(program.as_str(), "exec" | "eval" | "." | "source") || program.starts_with('$'))
 }
@@ -140,7 +140,7 @@ fn may_call_exec(script: &str) -> bool {
 fn runs_mounted_server_script<'a>(scene: &Scene<'a>, container: &'a Value, command: &str) -> bool {
     let files = scene.list_mounted_files(container);
     let mut named = files.iter().filter(|file| command.contains(&file.path) && !file.file_name().contains(".conf"));
-    named.any(|file| file.contents().is_some_and(mentions_server))
+    named.any(|file| file.contents().is_some_and(mentions_server_program))
 }
 
 /// Returns true if the image is known to be based on Debian or Ubuntu, whose `sh` is dash. Returns false for an image

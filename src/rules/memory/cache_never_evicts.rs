@@ -62,14 +62,17 @@ rule! {
 
 impl SceneRule for CacheNeverEvicts {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let Some(purpose) = scene.purpose().filter(|purpose| purpose.may_lose_keys()) else { return };
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_known_to_tolerate_eviction()) else { return };
         let workload = scene.workload();
         for server in workload.servers() {
             if server.config.as_ref().is_none_or(|config| !config.directive(MAXMEMORY_POLICY).is_unset()) {
                 continue;
             }
-            let text = format!("{} has no maxmemory-policy, and refuses writes when it is full", purpose.name_server());
-            let mut advice = scene.advise_eviction_policy(server, purpose.value.eviction_policy());
+            let text = format!(
+                "{} has no maxmemory-policy, and refuses writes when it is full",
+                purpose.describe_server_for_message()
+            );
+            let mut advice = scene.advise_eviction_policy(server, purpose.value.recommended_eviction_policy());
             if let Some(risk) = purpose.eviction_risk
                 && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
             {

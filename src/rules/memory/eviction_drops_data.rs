@@ -65,7 +65,7 @@ rule! {
 
 impl SceneRule for EvictionDropsData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let Some(purpose) = scene.purpose().filter(|purpose| purpose.keeps_keys()) else { return };
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_queue_or_store()) else { return };
         let workload = scene.workload();
         for server in workload.servers().filter(|server| !workload.is_permanent_replica_of_other_workload(server)) {
             let Some(policy) = find_evicting_maxmemory_policy(server) else { continue };
@@ -74,9 +74,13 @@ impl SceneRule for EvictionDropsData {
                 Purpose::Queue => "jobs",
                 Purpose::Store | Purpose::Cache => "keys",
             };
-            if purpose.ships(&policy.value) && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY) {
-                let sentence =
-                    format!("{} evicts {lost} by the policy that its application ships", purpose.name_server());
+            if purpose.is_application_default_eviction_policy(&policy.value)
+                && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
+            {
+                let sentence = format!(
+                    "{} evicts {lost} by the policy that its application ships",
+                    purpose.describe_server_for_message()
+                );
                 let violation = Self::finding(
                     workload,
                     &server.name,
@@ -89,18 +93,18 @@ impl SceneRule for EvictionDropsData {
             let when = if has_no_maxmemory(server) { "once it has a maxmemory" } else { "when it is full" };
             let message = ViolationMessage::with_container_label(
                 &server.name,
-                format!("{} evicts {lost} {when}", purpose.name_server()),
+                format!("{} evicts {lost} {when}", purpose.describe_server_for_message()),
             );
             let context = scene.context();
             let mut suggestion = ProposedFix::for_setting_directive(
                 context,
                 server,
                 MAXMEMORY_POLICY,
-                purpose.value.eviction_policy().into(),
+                purpose.value.recommended_eviction_policy().into(),
                 Vec::new(),
             );
             suggestion.fix = suggestion.fix.at_most_unsafe();
-            if purpose.source.is_seen_at_admission() && context.owned.contains(&server.name, MAXMEMORY_POLICY) {
+            if purpose.source.is_visible_to_webhook() && context.owned.contains(&server.name, MAXMEMORY_POLICY) {
                 let advice = "run `CONFIG SET maxmemory-policy noeviction`; the next rollout removes Plimsoll's policy";
                 suggestion = Fix::display(advice).into();
             }

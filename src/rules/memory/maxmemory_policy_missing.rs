@@ -164,15 +164,15 @@ impl MaxmemoryPolicyMissing {
         server: &Container,
         purpose: &KnownPurpose,
     ) -> Violation {
-        if !purpose.keeps_keys() && !purpose.may_lose_keys() {
+        if !purpose.is_queue_or_store() && !purpose.is_known_to_tolerate_eviction() {
             return violation;
         }
-        let fitting = purpose.value.eviction_policy();
+        let fitting = purpose.value.recommended_eviction_policy();
         violation.remarks.clear();
         let Some(default) = self.default else {
             return violation.with_fix(AdviceStep::set_directive(DIRECTIVE, fitting)).waived_if(true);
         };
-        let default_fits = matches!(default, EvictionPolicy::Noeviction) == purpose.keeps_keys();
+        let default_fits = matches!(default, EvictionPolicy::Noeviction) == purpose.is_queue_or_store();
         if default_fits && purpose.eviction_risk.is_none() {
             return violation.with_fix(scene.advise_eviction_policy(server, default.name()));
         }
@@ -181,11 +181,12 @@ impl MaxmemoryPolicyMissing {
         }
         // The webhook may lack the evidence from which the purpose was inferred, and would then write the default
         // policy.
-        let reason = format!("the webhook may otherwise give {} {}", purpose.name_server(), default.name());
+        let reason =
+            format!("the webhook may otherwise give {} {}", purpose.describe_server_for_message(), default.name());
         violation
             .with_fix(AdviceStep::Purpose(purpose.value).suggest_with_note(reason))
             .depending_on_purpose(purpose)
-            .waived_if(purpose.may_lose_keys())
+            .waived_if(purpose.is_known_to_tolerate_eviction())
     }
 }
 

@@ -82,7 +82,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
         let workload = scene.workload();
         let known = scene.purpose_unless_ruleset_too_old();
         let purpose = match known.filter(|known| known.is_declared()) {
-            Some(declared) if declared.keeps_keys() => Some(DefaultPurpose::Store),
+            Some(declared) if declared.is_queue_or_store() => Some(DefaultPurpose::Store),
             Some(_) => Some(DefaultPurpose::Cache),
             None => self.purpose,
         };
@@ -127,11 +127,11 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             let finding = finding.with_severity(severity);
             findings.push(match known {
                 // An inferred purpose does not lift a denial, but advising eviction could make a queue lose jobs.
-                Some(inferred) if inferred.keeps_keys() && purpose == Some(DefaultPurpose::Cache) => {
+                Some(inferred) if inferred.is_queue_or_store() && purpose == Some(DefaultPurpose::Cache) => {
                     finding.with_fix(advise_declaring_purpose(inferred))
                 }
                 Some(known) if purpose != Some(DefaultPurpose::Cache) => {
-                    finding.with_fix(fix).waived_if(known.keeps_keys() || known.may_lose_keys())
+                    finding.with_fix(fix).waived_if(known.is_queue_or_store() || known.is_known_to_tolerate_eviction())
                 }
                 _ => finding.with_fix(fix),
             });
@@ -146,7 +146,8 @@ fn suggest_allkeys_lru() -> ProposedFix {
 }
 
 fn advise_declaring_purpose(inferred: &KnownPurpose) -> ProposedFix {
-    let declare = AdviceStep::Purpose(inferred.value).suggest_with_note(format!("it is {}", inferred.name_server()));
+    let declare = AdviceStep::Purpose(inferred.value)
+        .suggest_with_note(format!("it is {}", inferred.describe_server_for_message()));
     ProposedFix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
 }
 

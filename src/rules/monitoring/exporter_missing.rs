@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, Kind, array_at, lowercase_command_line};
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
@@ -89,7 +89,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        feature: Some(Feature::Exporter),
+        feature: Some(OperatorFeature::Exporter),
     }
 }
 

@@ -136,7 +136,8 @@ impl<'a> Scene<'a> {
             return self.workload().operator.is_some() && find_controller_owner(budget).is_some();
         };
         let place = Place::new(ObjectRef::of(budget), Pointer::root());
-        component.makes(&place.object) && !component.locate(&place).at.as_str().ends_with("/pdb")
+        component.has_generated_object(&place.object)
+            && !component.translate_place_to_resource(&place).at.as_str().ends_with("/pdb")
     }
 
     /// Counts the Pods that a budget selects; `None` if a replica count is unknown. An autoscaled workload counts with

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::iter_strings_at;
-use crate::shell::{Link, Stmt, base_name, outline};
+use crate::shell::{ControlOperator, ScriptCommand, base_name, list_script_commands};
 use crate::workload::{Container, Probe};
 
 /// The maximum number of scripts that are parsed for one command, including nested scripts.
@@ -28,8 +28,8 @@ const BITNAMI_SCRIPTS: [(&[&str], &str); 4] = [
     ),
 ];
 
-static PARSED_BITNAMI_SCRIPTS: LazyLock<[Option<Vec<Stmt>>; 4]> =
-    LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| outline(script)));
+static PARSED_BITNAMI_SCRIPTS: LazyLock<[Option<Vec<ScriptCommand>>; 4]> =
+    LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| list_script_commands(script)));
 
 impl Scene<'_> {
     /// Lists the shell statements that `command` runs, with each script call replaced by the script's statements. A
@@ -39,7 +39,7 @@ impl Scene<'_> {
         container: &Container,
         command: Vec<String>,
         required_text: &'static str,
-    ) -> Vec<Stmt> {
+    ) -> Vec<ScriptCommand> {
         let mut reader = StatementExpander {
             scene: self,
             container: self.container_json(container),
@@ -49,7 +49,7 @@ impl Scene<'_> {
         let mut statements = Vec::new();
         reader.push_expanded_statement(
             &mut statements,
-            Stmt { words: command, link: Link::Sequence, is_substituted: false },
+            ScriptCommand { words: command, preceding_operator: ControlOperator::Sequence, is_substituted: false },
             "",
         );
         statements
@@ -72,7 +72,12 @@ struct StatementExpander<'s, 'a> {
 impl StatementExpander<'_, '_> {
     /// Appends `statement` to `statements`, or the statements of the script that it calls. `script_folder` is the
     /// folder of the script that contains `statement`.
-    fn push_expanded_statement(&mut self, statements: &mut Vec<Stmt>, mut statement: Stmt, script_folder: &str) {
+    fn push_expanded_statement(
+        &mut self,
+        statements: &mut Vec<ScriptCommand>,
+        mut statement: ScriptCommand,
+        script_folder: &str,
+    ) {
         statement.words.drain(..count_leading_exec_and_timeout_words(&statement.words));
         let Some((inner, script_folder)) = self.read_invoked_script(&statement.words, script_folder) else {
             statements.push(statement);
@@ -82,14 +87,18 @@ impl StatementExpander<'_, '_> {
         for (index, mut inner) in inner.into_iter().enumerate() {
             inner.is_substituted |= statement.is_substituted;
             if Some(index) == first {
-                inner.link = statement.link;
+                inner.preceding_operator = statement.preceding_operator;
             }
             self.push_expanded_statement(statements, inner, &script_folder);
         }
     }
 
     /// Returns the statements and the folder of the script that a command runs; `None` if it runs no readable script.
-    fn read_invoked_script(&mut self, command_words: &[String], caller_folder: &str) -> Option<(Vec<Stmt>, String)> {
+    fn read_invoked_script(
+        &mut self,
+        command_words: &[String],
+        caller_folder: &str,
+    ) -> Option<(Vec<ScriptCommand>, String)> {
         let (program, arguments) = command_words.split_first()?;
         let mut path = program;
         if matches!(base_name(program), "sh" | "bash" | "dash" | "ash" | "." | "source") {
@@ -114,9 +123,9 @@ impl StatementExpander<'_, '_> {
         Some((self.parse_script_within_limits(script)?, directory.to_owned()))
     }
 
-    fn parse_script_within_limits(&mut self, script: &str) -> Option<Vec<Stmt>> {
+    fn parse_script_within_limits(&mut self, script: &str) -> Option<Vec<ScriptCommand>> {
         self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
-        if script.len() > MAX_SCRIPT_BYTES { None } else { outline(script) }
+        if script.len() > MAX_SCRIPT_BYTES { None } else { list_script_commands(script) }
     }
 }
 

@@ -6,7 +6,7 @@
 use super::answers::Tristate;
 use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
-use crate::operators::field_name;
+use crate::operators::format_field_path;
 use crate::rules::finding::Fix;
 use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::AdviceOption;
@@ -112,7 +112,8 @@ impl<'a> Scene<'a> {
         if links.and_then(serde_json::Value::as_bool) == Some(false) {
             return None;
         }
-        let operator_services = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let operator_services =
+            self.component.into_iter().flat_map(|component| component.generated_objects_of_kind(&Kind::SERVICE));
         let listed = self.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().map(|service| &**service);
         let mut names = Vec::new();
         for service in operator_services.chain(self.governing_service()).chain(listed) {
@@ -141,8 +142,8 @@ impl<'a> Scene<'a> {
             are_helm_values: false,
         };
         let chart = string_in_map(self.object(), "/metadata/labels", "helm.sh/chart").unwrap_or_default();
-        let field = self.component.and_then(|component| component.field_of(&container.at));
-        if let Some(field) = field.as_ref().map(field_name) {
+        let field = self.component.and_then(|component| component.find_resource_field_copied_to(&container.at));
+        if let Some(field) = field.as_ref().map(format_field_path) {
             DragonflySettingNames { args: format!("{field}.args"), resources: format!("{field}.resources"), ..plain }
         } else if self.custom_resource_kind().is_some() {
             DragonflySettingNames {

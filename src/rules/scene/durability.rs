@@ -39,7 +39,7 @@ impl Scene<'_> {
     ) -> ProposedFix {
         let Some(stop_saving) = self.suggest_disabling_persistence(server) else { return keep_data_advice.into() };
         ProposedFix::manual_from_options(match self.purpose_unless_ruleset_too_old() {
-            Some(purpose) if purpose.may_lose_keys() => vec![stop_saving.into()],
+            Some(purpose) if purpose.is_known_to_tolerate_eviction() => vec![stop_saving.into()],
             _ if Self::has_disposable_data(self.workload(), server) && self.loses_files_with_pod(server) => {
                 vec![stop_saving.into(), keep_data_advice]
             }
@@ -114,7 +114,9 @@ impl Scene<'_> {
         }
         match self.find_purpose_requiring_durability() {
             Some(purpose) if purpose.only_copy_of.is_none() => Some(Precaution::DrainQueue),
-            None if self.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::may_lose_keys) => None,
+            None if self.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_known_to_tolerate_eviction) => {
+                None
+            }
             _ if self.is_watched_by_sentinels() => Some(Precaution::AcceptKeyLoss),
             _ => Some(Precaution::CopyKeysToSpareServer),
         }
@@ -148,12 +150,13 @@ impl Scene<'_> {
     fn suggest_disabling_persistence(&self, server: &Container) -> Option<Suggestion> {
         let may_be_followed = self.has_replicas_in_other_workloads()
             || (!self.can_list_other_workloads() && self.has_role_or_shard_in_name());
-        let keeps_keys = self.must_keep_persistence(server) || self.purpose().is_some_and(KnownPurpose::keeps_keys);
+        let keeps_keys =
+            self.must_keep_persistence(server) || self.purpose().is_some_and(KnownPurpose::is_queue_or_store);
         // The server is declared a cache but sets `noeviction`. Only the user knows which of the two is intended.
         let is_disputed = keeps_keys
             && self
                 .purpose_unless_ruleset_too_old()
-                .is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
+                .is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
         if (keeps_keys && !is_disputed) || self.workload().topology != Topology::Standalone || may_be_followed {
             return None;
         }
@@ -172,7 +175,7 @@ impl Scene<'_> {
                 return Some(Suggestion::new(steps));
             }
             if server.config.as_ref()?.directive(MAXMEMORY_POLICY).is_unset() && self.purpose().is_none() {
-                steps.push(AdviceStep::set_directive(MAXMEMORY_POLICY, Purpose::Cache.eviction_policy()));
+                steps.push(AdviceStep::set_directive(MAXMEMORY_POLICY, Purpose::Cache.recommended_eviction_policy()));
             }
         }
         if matches!(persistence, Persistence::Rdb | Persistence::Both) {
@@ -185,7 +188,7 @@ impl Scene<'_> {
             return None;
         }
         if is_disputed {
-            steps.insert(0, AdviceStep::set_directive(MAXMEMORY_POLICY, Purpose::Cache.eviction_policy()));
+            steps.insert(0, AdviceStep::set_directive(MAXMEMORY_POLICY, Purpose::Cache.recommended_eviction_policy()));
             return Some(Suggestion::new(steps).with_condition("its keys may be lost"));
         }
         Some(Suggestion::new(steps))

@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{Pointer, json};
-use crate::operators::field_name;
+use crate::operators::format_field_path;
 use crate::workload::Container;
 
 impl<'a> Scene<'a> {
@@ -43,7 +43,7 @@ impl<'a> Scene<'a> {
 
     /// Returns the name of the custom resource's field that sets a field of the Pod template, such as `spec/affinity`.
     pub(crate) fn resource_field_for_pod_field(&self, path: &str) -> Option<String> {
-        Some(field_name(&self.component?.field_of(&self.pointer_in_pod_template(path))?))
+        Some(format_field_path(&self.component?.find_resource_field_copied_to(&self.pointer_in_pod_template(path))?))
     }
 
     /// Returns a container's JSON from the manifest, or JSON null if it is not found.

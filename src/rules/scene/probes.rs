@@ -12,7 +12,7 @@ use super::login::{DEFAULT_USER, LoginAttempt};
 use super::variables::EnvValue;
 use crate::kubernetes::{json, strings_at};
 use crate::redis::RedisClientTask;
-use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, Stmt, base_name};
+use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, ControlOperator, ScriptCommand, base_name};
 use crate::workload::{Container, Probe};
 
 const CLI_PROGRAMS: [&str; 3] = ["redis-cli", "valkey-cli", "keydb-cli"];
@@ -26,7 +26,7 @@ const NEUTRAL_PROGRAMS: [&str; 21] = [
 
 /// The parsed command of an exec probe. It is empty for other kinds of probes.
 pub(crate) struct ProbeScript {
-    statements: Vec<Stmt>,
+    statements: Vec<ScriptCommand>,
     /// The probe's invocations of `redis-cli` that send a Redis command.
     pub(crate) calls: Vec<RedisCliCall>,
 }
@@ -258,7 +258,8 @@ impl ProbeScript {
     /// Returns true if the probe fails when this call can't connect.
     pub(crate) fn fails_if_call_cannot_connect(&self, call: &RedisCliCall) -> bool {
         let mut later = self.statements.iter().enumerate().skip(call.statement_index);
-        let is_fallback = later.next().is_some_and(|(_, statement)| statement.link == Link::Or);
+        let is_fallback =
+            later.next().is_some_and(|(_, statement)| statement.preceding_operator == ControlOperator::Or);
         let is_tested = later.any(|(index, statement)| {
             is_comparison_command(statement) && !is_inverted_grep(statement) && self.fails_if_statement_fails(index)
         });
@@ -281,11 +282,15 @@ impl ProbeScript {
             .iter()
             .take(first_call)
             .any(|statement| program_name(statement) == "exit" && !is_failing_command(statement));
-        let is_forgiven =
-            later.iter().any(|statement| statement.link == Link::Or && is_always_succeeding_command(statement));
+        let is_forgiven = later.iter().any(|statement| {
+            statement.preceding_operator == ControlOperator::Or && is_always_succeeding_command(statement)
+        });
         let is_last = !statement.is_substituted
-            && later.iter().all(|statement| statement.link == Link::And || statement.link == Link::Pipe);
-        let is_piped = later.first().is_some_and(|next| next.link == Link::Pipe);
+            && later.iter().all(|statement| {
+                statement.preceding_operator == ControlOperator::And
+                    || statement.preceding_operator == ControlOperator::Pipe
+            });
+        let is_piped = later.first().is_some_and(|next| next.preceding_operator == ControlOperator::Pipe);
         !passes_early && !is_forgiven && !is_piped && (is_last || later.iter().any(is_failing_command))
     }
 
@@ -310,31 +315,31 @@ impl ProbeScript {
     }
 }
 
-fn program_name(statement: &Stmt) -> &str {
+fn program_name(statement: &ScriptCommand) -> &str {
     statement.words.first().map_or("", |word| base_name(word))
 }
 
-fn statement_contains_text(statement: &Stmt, text: &str) -> bool {
+fn statement_contains_text(statement: &ScriptCommand, text: &str) -> bool {
     statement
         .words
         .iter()
         .any(|word| word.as_bytes().windows(text.len()).any(|window| window.eq_ignore_ascii_case(text.as_bytes())))
 }
 
-fn is_comparison_command(statement: &Stmt) -> bool {
+fn is_comparison_command(statement: &ScriptCommand) -> bool {
     COMPARISON_PROGRAMS.contains(&program_name(statement))
 }
 
-fn is_inverted_grep(statement: &Stmt) -> bool {
+fn is_inverted_grep(statement: &ScriptCommand) -> bool {
     program_name(statement).ends_with("grep")
         && statement.words.iter().any(|word| word.starts_with('-') && word.contains('v'))
 }
 
-fn is_failing_command(statement: &Stmt) -> bool {
+fn is_failing_command(statement: &ScriptCommand) -> bool {
     program_name(statement) == "false"
         || (program_name(statement) == "exit" && statement.words.get(1).is_none_or(|status| status != "0"))
 }
 
-fn is_always_succeeding_command(statement: &Stmt) -> bool {
+fn is_always_succeeding_command(statement: &ScriptCommand) -> bool {
     matches!(program_name(statement), "true" | ":" | "echo" | "exit") && !is_failing_command(statement)
 }

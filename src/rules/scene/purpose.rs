@@ -6,7 +6,8 @@ use crate::kubernetes::{
     ClientRole, ObjectRef, Pointer, array_at, json_member, lowercase_command_line, string_in_map, text_at,
 };
 use crate::purpose::{
-    ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
+    ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse,
+    infer_purpose_from_server_labels,
 };
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::has_no_maxmemory;
@@ -37,7 +38,7 @@ impl Scene<'_> {
     /// `noeviction`.
     pub(crate) fn must_keep_persistence(&self, server: &Container) -> bool {
         match self.purpose_unless_ruleset_too_old() {
-            Some(purpose) if purpose.keeps_keys() => true,
+            Some(purpose) if purpose.is_queue_or_store() => true,
             _ => should_keep_snapshots_under_noeviction(self.ruleset()) && sets_noeviction_explicitly(server),
         }
     }
@@ -45,7 +46,8 @@ impl Scene<'_> {
     /// Returns the fix that sets a server's `maxmemory-policy`. A user who declares the server a cache consents to this
     /// fix even if the server already has data.
     pub(crate) fn advise_eviction_policy(&self, server: &Container, eviction_policy: &str) -> ProposedFix {
-        let is_declared = self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
+        let is_declared =
+            self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
         if is_declared && !has_no_maxmemory(server) {
             return self.propose_directive_as_for_new_server(server, MAXMEMORY_POLICY, eviction_policy.into());
         }
@@ -77,11 +79,11 @@ impl Scene<'_> {
         let mut declared = Vec::new();
         for place in self.find_purpose_key_pointers("annotations") {
             let value = place.find(self.object()).and_then(|value| value.as_str()?.parse().ok());
-            declared.extend(value.map(|value| KnownPurpose::declared(value, PurposeSource::Annotation)));
+            declared.extend(value.map(|value| KnownPurpose::from_declaration(value, PurposeSource::Annotation)));
         }
-        declared.extend(by_policy.map(|value| KnownPurpose::declared(value, PurposeSource::Policy)));
+        declared.extend(by_policy.map(|value| KnownPurpose::from_declaration(value, PurposeSource::Policy)));
         declared.extend(repository.and_then(|repository| repository.declared.clone()));
-        KnownPurpose::strictest(declared)
+        KnownPurpose::merge_into_strictest(declared)
     }
 
     /// Infers the purpose from the labels and, except at admission, from the clients.
@@ -93,13 +95,13 @@ impl Scene<'_> {
             purposes.extend(self.infer_purposes_from_proxied_clients(repository));
         }
         if self.workload().servers().any(sets_noeviction_explicitly) {
-            purposes.retain(KnownPurpose::keeps_keys);
+            purposes.retain(KnownPurpose::is_queue_or_store);
         }
-        KnownPurpose::strictest(purposes)
+        KnownPurpose::merge_into_strictest(purposes)
     }
 
     fn infer_purpose_from_labels(&self) -> Option<KnownPurpose> {
-        find_label_sign(&self.workload().object.name, |key| {
+        infer_purpose_from_server_labels(&self.workload().object.name, |key| {
             string_in_map(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
         })
     }
@@ -113,7 +115,8 @@ impl Scene<'_> {
         }
         // If the labels show that the server has the only copy of its data, declaring it a store does not override
         // that.
-        self.infer_purpose_from_labels().filter(|inferred| purpose.keeps_keys() && inferred.only_copy_of.is_some())
+        self.infer_purpose_from_labels()
+            .filter(|inferred| purpose.is_queue_or_store() && inferred.only_copy_of.is_some())
     }
 
     /// Describes the harm that key eviction does to the application that ships this server, regardless of any declared
@@ -133,22 +136,25 @@ impl Scene<'_> {
         for connection in self.select_connections_to_workload(&clients, &[ClientRole::Application, ClientRole::Gateway])
         {
             let client = &connection.from;
-            let heuristics =
-                connection.mentions.iter().filter_map(|mention| client.client.signs.sign_for(&mention.usage));
+            let heuristics = connection
+                .mentions
+                .iter()
+                .filter_map(|mention| client.client.signs.strictest_evidence_for_setting(&mention.usage));
             let Some(heuristic) = heuristics.max_by_key(|heuristic| heuristic.purpose) else {
                 may_be_shared = true;
                 others.extend((!self.must_hide_name_in_report(&client.name)).then(|| client.name.to_string()));
                 continue;
             };
-            may_be_shared |= !heuristic.is_named_in(&server.name) && !heuristic.is_named_in(&server.namespace);
+            may_be_shared |= !heuristic.is_application_mentioned_in(&server.name)
+                && !heuristic.is_application_mentioned_in(&server.namespace);
             if self.must_hide_name_in_report(&client.name) {
-                purposes.push(heuristic.to_purpose(HIDDEN_CLIENT));
+                purposes.push(heuristic.to_inferred_purpose(HIDDEN_CLIENT));
             } else {
-                purposes.push(heuristic.to_purpose(&client.name.to_string()));
+                purposes.push(heuristic.to_inferred_purpose(&client.name.to_string()));
             }
         }
         if may_be_shared {
-            purposes.retain(KnownPurpose::keeps_keys);
+            purposes.retain(KnownPurpose::is_queue_or_store);
         }
         for purpose in &mut purposes {
             purpose.other_clients.clone_from(&others);
@@ -163,7 +169,7 @@ impl Scene<'_> {
         let mut purposes = Vec::new();
         for client in self.list_proxied_clients() {
             if self.must_hide_name_in_report(&client.name) || self.must_hide_name_in_report(&client.proxy) {
-                purposes.push(client.sign.to_purpose(HIDDEN_CLIENT));
+                purposes.push(client.sign.to_inferred_purpose(HIDDEN_CLIENT));
             } else {
                 purposes.push(client.to_known_purpose());
             }
@@ -178,14 +184,15 @@ impl Scene<'_> {
 
     /// Infers the purpose from an application container that runs the server as its sidecar.
     fn infer_purpose_from_application_in_pod(&self) -> Option<KnownPurpose> {
-        let mut heuristics = ClientSigns::default();
+        let mut heuristics = ClientEvidence::default();
         for container in array_at(self.pod_spec(), "/containers") {
             if self.workload().redis_containers().all(|redis| redis.name != text_at(container, "/name")) {
-                heuristics.read_container(text_at(container, "/image"), &lowercase_command_line(container));
+                heuristics
+                    .try_add_evidence_from_container(text_at(container, "/image"), &lowercase_command_line(container));
             }
         }
-        let heuristic = heuristics.sign_for(&SettingUse::General)?;
-        Some(heuristic.to_purpose("its own Pod")).filter(KnownPurpose::keeps_keys)
+        let heuristic = heuristics.strictest_evidence_for_setting(&SettingUse::General)?;
+        Some(heuristic.to_inferred_purpose("its own Pod")).filter(KnownPurpose::is_queue_or_store)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::lists::Scene;
 use crate::kubernetes::{Place, Pointer};
-use crate::operators::{Feature, NoteKind, operator_of};
+use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
 use crate::rules::finding::{Fix, Identity};
 use crate::rules::info::RuleInfo;
 use crate::rules::violation::Violation;
@@ -20,18 +20,18 @@ impl Scene<'_> {
 
     /// Returns the pointer to the custom resource's field that determines `place` in the generated workload.
     pub(crate) fn find_resource_field_for_place(&self, place: &Place) -> Option<Pointer> {
-        Some(self.component?.locate(place).at)
+        Some(self.component?.translate_place_to_resource(place).at)
     }
 
     /// Returns true if the custom resource leaves an optional feature of its operator, such as a claim, turned off.
-    pub(crate) fn is_operator_feature_off(&self, feature: Feature) -> bool {
+    pub(crate) fn is_operator_feature_off(&self, feature: OperatorFeature) -> bool {
         self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
     }
 
     /// Returns true if the operator may copy an annotation of its resource into the Pod template.
     pub(crate) fn operator_may_copy_annotations_to_pods(&self) -> bool {
-        let operator = self.component.and_then(|component| operator_of(&component.resource));
-        operator.is_some_and(|operator| operator.ignored_annotations().is_some())
+        let operator = self.component.and_then(|component| find_operator_of_resource(&component.resource));
+        operator.is_some_and(|operator| operator.pointer_to_ignored_annotations_list().is_some())
     }
 
     /// Returns the number of shards of a `ValkeyCluster`; `None` unless this component is the resource's first node.

@@ -35,7 +35,8 @@ impl<'a> Scene<'a> {
     /// Lists the Services that expose the Pods outside the cluster. At admission, the namespace's Services are listed
     /// only if a server has no password.
     pub(crate) fn list_externally_exposed_services(&self) -> Vec<&'a Value> {
-        let operator_services = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let operator_services =
+            self.component.into_iter().flat_map(|component| component.generated_objects_of_kind(&Kind::SERVICE));
         let mut services: Vec<&Value> = self.governing_service().into_iter().chain(operator_services).collect();
         if self.context().door != Door::Admission || self.has_server_without_password() {
             let all = Lookup::All(&Kind::SERVICE, self.workload().object.namespace.clone());

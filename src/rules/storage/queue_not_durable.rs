@@ -90,8 +90,10 @@ impl SceneRule for QueueNotDurable {
                 (false, Some(_)) => "the writes since its last snapshot in a crash",
                 (false, None) => "the jobs since its last snapshot in a crash",
             };
-            let message =
-                ViolationMessage::with_container_label(&server.name, format!("{} loses {loss}", purpose.name_server()));
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                format!("{} loses {loss}", purpose.describe_server_for_message()),
+            );
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             let gap = if loses_all { 1.0 } else { 0.0 };
             findings.push(

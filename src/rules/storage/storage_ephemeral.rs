@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::{Pointer, string_in_map};
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 use crate::purpose::KnownPurpose;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
@@ -103,7 +103,7 @@ rule! {
     }
     RuleTraits {
         input: Some(RequiredRuleInput::Fact(FactName::Persistence)),
-        feature: Some(Feature::Claim),
+        feature: Some(OperatorFeature::Claim),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
     }

@@ -1,6 +1,6 @@
 //! Reports Redis Cluster nodes that can't find each other again after their Pods are replaced.
 
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -80,7 +80,7 @@ rule! {
     }
     RuleTraits {
         explains: &[OutageCause::OldAddresses],
-        feature: Some(Feature::NodesFileClaim),
+        feature: Some(OperatorFeature::NodesFileClaim),
     }
 }
 
@@ -92,7 +92,7 @@ const RISK: &str = "a node that restarts without its nodes.conf has to join the 
 impl SceneRule for ClusterLosesPeers {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.is_operator_feature_off(Feature::NodesFileClaim)
+        if scene.is_operator_feature_off(OperatorFeature::NodesFileClaim)
             && let Some(server) = workload.servers().next()
         {
             let message = ViolationMessage::with_container_label(&server.name, NODES_FILE_LOST_MESSAGE);

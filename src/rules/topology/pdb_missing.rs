@@ -1,7 +1,7 @@
 //! Reports a workload with several Redis Pods and no PodDisruptionBudget.
 
 use crate::kubernetes::Pointer;
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
@@ -75,7 +75,7 @@ rule! {
         needs: &["PodDisruptionBudget"],
     }
     RuleTraits {
-        feature: Some(Feature::DisruptionBudget),
+        feature: Some(OperatorFeature::DisruptionBudget),
     }
 }
 

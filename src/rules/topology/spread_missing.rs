@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{array_at, selector_matches_labels, text_at};
-use crate::operators::Feature;
+use crate::operators::OperatorFeature;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
@@ -71,7 +71,7 @@ rule! {
     RuleTraits {
         harm: Some(Harm::NodeLoss),
         chart_topic: Some(ChartTopic::Affinity),
-        feature: Some(Feature::ShardSpread),
+        feature: Some(OperatorFeature::ShardSpread),
     }
 }
 
@@ -90,7 +90,7 @@ impl SceneRule for SpreadMissing {
             return;
         }
         let (message, workload_to_avoid) = match pods {
-            1 if selectors.is_empty() && scene.is_operator_feature_off(Feature::ShardSpread) => (
+            1 if selectors.is_empty() && scene.is_operator_feature_off(OperatorFeature::ShardSpread) => (
                 "nothing keeps a shard's replicas off its primary's node: one node may take a shard down".to_owned(),
                 scene.object(),
             ),

@@ -1,37 +1,38 @@
 //! Parses bash's ANSI-C quoting, `$'…'`.
 
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::Part;
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::WordPart;
 
 impl Parser<'_> {
     /// Parses `$'…'`, starting at the `$`, and appends the string to `parts`.
-    pub(super) fn ansi_quotes(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        self.bash_only();
-        let line = self.reader.line();
-        self.reader.skip(2);
-        let missing = || SyntaxError::wrong(line, "`$'` without a second quote");
+    pub(super) fn parse_ansi_c_string(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        self.mark_current_line_bash_only();
+        let line = self.reader.line_number();
+        self.reader.skip_chars(2);
+        let missing = || ShellSyntaxError::invalid_syntax(line, "`$'` without a second quote");
         let mut bytes = Vec::new();
         loop {
-            match self.reader.next_raw().ok_or_else(missing)? {
+            match self.reader.next_raw_char().ok_or_else(missing)? {
                 '\'' => break,
                 '\\' => {
-                    let escaped = self.reader.next_raw().ok_or_else(missing)?;
-                    self.escaped(escaped, &mut bytes)?;
+                    let escaped = self.reader.next_raw_char().ok_or_else(missing)?;
+                    self.decode_ansi_c_escape(escaped, &mut bytes)?;
                 }
-                plain => push(&mut bytes, plain),
+                plain => push_utf8(&mut bytes, plain),
             }
         }
         // Bash truncates the string at a NUL byte.
         if let Some(end) = bytes.iter().position(|byte| *byte == 0) {
             bytes.truncate(end);
         }
-        let text = String::from_utf8(bytes).map_err(|_| self.unread("`$'…'` with bytes that are not UTF-8"))?;
-        parts.push(Part::AnsiQuoted(text));
+        let text = String::from_utf8(bytes)
+            .map_err(|_| self.unsupported_syntax_error("`$'…'` with bytes that are not UTF-8"))?;
+        parts.push(WordPart::AnsiQuoted(text));
         Ok(())
     }
 
     /// Appends the bytes of the escape sequence that consists of a backslash and `escaped`.
-    fn escaped(&mut self, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
+    fn decode_ansi_c_escape(&mut self, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
         let byte = match escaped {
             'a' => 7,
             'b' => 8,
@@ -42,17 +43,17 @@ impl Parser<'_> {
             't' => b'\t',
             'v' => 11,
             '\\' | '\'' | '"' | '?' => {
-                push(bytes, escaped);
+                push_utf8(bytes, escaped);
                 return Ok(());
             }
-            '0'..='7' => self.octal(escaped),
-            'x' => return self.hexadecimal(bytes),
-            'u' => return self.code_point(4, escaped, bytes),
-            'U' => return self.code_point(8, escaped, bytes),
-            'c' => return Err(self.unread("`\\c` in `$'…'`")),
+            '0'..='7' => self.parse_octal_escape(escaped),
+            'x' => return self.parse_hex_escape(bytes),
+            'u' => return self.parse_unicode_escape(4, escaped, bytes),
+            'U' => return self.parse_unicode_escape(8, escaped, bytes),
+            'c' => return Err(self.unsupported_syntax_error("`\\c` in `$'…'`")),
             _ => {
                 bytes.push(b'\\');
-                push(bytes, escaped);
+                push_utf8(bytes, escaped);
                 return Ok(());
             }
         };
@@ -61,17 +62,17 @@ impl Parser<'_> {
     }
 
     /// Parses an escape of up to three octal digits, and returns the lowest eight bits of its value.
-    fn octal(&mut self, first_digit: char) -> u8 {
-        let more = self.digits(8, 2);
+    fn parse_octal_escape(&mut self, first_digit: char) -> u8 {
+        let more = self.take_digits(8, 2);
         let value = u32::from_str_radix(&format!("{first_digit}{more}"), 8).unwrap_or_default();
         value.to_le_bytes()[0]
     }
 
-    fn hexadecimal(&mut self, bytes: &mut Vec<u8>) -> Result<()> {
-        if self.reader.rest().starts_with('{') {
-            return Err(self.unread("`\\x{` in `$'…'`"));
+    fn parse_hex_escape(&mut self, bytes: &mut Vec<u8>) -> Result<()> {
+        if self.reader.remaining_text().starts_with('{') {
+            return Err(self.unsupported_syntax_error("`\\x{` in `$'…'`"));
         }
-        let digits = self.digits(16, 2);
+        let digits = self.take_digits(16, 2);
         match u8::from_str_radix(&digits, 16) {
             Ok(byte) => bytes.push(byte),
             Err(_) => bytes.extend(b"\\x"),
@@ -81,31 +82,31 @@ impl Parser<'_> {
 
     /// Parses the digits of a `\u` or `\U` escape. Bash encodes the character by the locale, so only ASCII is
     /// supported.
-    fn code_point(&mut self, max_digits: usize, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
-        let digits = self.digits(16, max_digits);
+    fn parse_unicode_escape(&mut self, max_digits: usize, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
+        let digits = self.take_digits(16, max_digits);
         if digits.is_empty() {
             bytes.push(b'\\');
-            push(bytes, escaped);
+            push_utf8(bytes, escaped);
             return Ok(());
         }
         match u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32) {
             Some(character) if character.is_ascii() => {
-                push(bytes, character);
+                push_utf8(bytes, character);
                 Ok(())
             }
-            _ => Err(self.unread("`\\u` in `$'…'` for a character that depends on the locale")),
+            _ => Err(self.unsupported_syntax_error("`\\u` in `$'…'` for a character that depends on the locale")),
         }
     }
 
     /// Consumes and returns up to `max_digits` digits in base `radix`.
-    fn digits(&mut self, radix: u32, max_digits: usize) -> String {
+    fn take_digits(&mut self, radix: u32, max_digits: usize) -> String {
         let digits: String =
-            self.reader.rest().chars().take(max_digits).take_while(|next| next.is_digit(radix)).collect();
-        self.reader.skip_raw(digits.len());
+            self.reader.remaining_text().chars().take(max_digits).take_while(|next| next.is_digit(radix)).collect();
+        self.reader.skip_bytes(digits.len());
         digits
     }
 }
 
-fn push(bytes: &mut Vec<u8>, character: char) {
+fn push_utf8(bytes: &mut Vec<u8>, character: char) {
     bytes.extend(character.encode_utf8(&mut [0; 4]).bytes());
 }

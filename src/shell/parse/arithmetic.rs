@@ -1,88 +1,88 @@
 //! Parses arithmetic: `$((…))`, and bash's `((…))`, `$[…]` and `for ((…))`. The expression is kept as text with
 //! expansions; its operators are not parsed here.
 
-use super::compound::Opening;
-use super::parts::push_quoted;
-use super::quotes::Quoting;
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::{Part, Word};
+use super::compound::OpeningToken;
+use super::parts::push_quoted_char;
+use super::quotes::QuotingContext;
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::{ShellWord, WordPart};
 
 impl Parser<'_> {
     /// Parses the expression between `((` or `$((` and `))`. Returns `None` and rewinds if the inner parenthesis is
     /// closed by a single `)`, because the text is then a subshell inside a subshell or substitution.
-    pub(super) fn arithmetic(&mut self, opening: &'static str) -> Result<Option<Word>> {
-        let start = self.reader.at();
+    pub(super) fn try_parse_arithmetic(&mut self, opening: &'static str) -> Result<Option<ShellWord>> {
+        let start = self.reader.offset();
         let bash_only = self.bash_only;
-        let opening = Opening { word: opening, line: self.reader.line() };
-        self.reader.eat(opening.word);
+        let opening = OpeningToken { word: opening, line: self.reader.line_number() };
+        self.reader.consume_if_next(opening.word);
         let mut parts = Vec::new();
-        self.expression(opening, &mut parts, |_| false)?;
-        if self.reader.eat("))") {
-            return Ok(Some(Word { parts }));
+        self.parse_arithmetic_until(opening, &mut parts, |_| false)?;
+        if self.reader.consume_if_next("))") {
+            return Ok(Some(ShellWord { parts }));
         }
-        self.reread(self.reader.since(start).len())?;
-        self.reader.go_back(start);
+        self.count_reread_bytes(self.reader.text_since(start).len())?;
+        self.reader.rewind_to(start);
         self.bash_only = bash_only;
         Ok(None)
     }
 
     /// Returns the offset after the `)` that closes the next `$(`, assuming balanced parentheses. The cursor does not
     /// move.
-    pub(super) fn paired_end(&mut self) -> Result<usize> {
-        let start = self.reader.at();
-        let opening = Opening { word: "$(", line: self.reader.line() };
-        self.reader.eat(opening.word);
-        self.nested(|parser| parser.expression(opening, &mut Vec::new(), |_| false))?;
-        self.reader.next();
-        let end = self.reader.at();
-        self.reread(end - start)?;
-        self.reader.go_back(start);
+    pub(super) fn find_end_of_balanced_substitution(&mut self) -> Result<usize> {
+        let start = self.reader.offset();
+        let opening = OpeningToken { word: "$(", line: self.reader.line_number() };
+        self.reader.consume_if_next(opening.word);
+        self.parse_with_depth_limit(|parser| parser.parse_arithmetic_until(opening, &mut Vec::new(), |_| false))?;
+        self.reader.next_char();
+        let end = self.reader.offset();
+        self.count_reread_bytes(end - start)?;
+        self.reader.rewind_to(start);
         Ok(end)
     }
 
     /// Parses one clause of `for ((…; …; …))`, and consumes its `terminator`.
-    pub(super) fn arithmetic_part(&mut self, opening: Opening, terminator: &str) -> Result<Word> {
+    pub(super) fn parse_arithmetic_for_clause(&mut self, opening: OpeningToken, terminator: &str) -> Result<ShellWord> {
         let mut parts = Vec::new();
-        self.expression(opening, &mut parts, |next| next == ';')?;
-        if self.reader.eat(terminator) {
-            return Ok(Word { parts });
+        self.parse_arithmetic_until(opening, &mut parts, |next| next == ';')?;
+        if self.reader.consume_if_next(terminator) {
+            return Ok(ShellWord { parts });
         }
-        Err(self.unexpected())
+        Err(self.unexpected_token_error())
     }
 
     /// Parses bash's old arithmetic syntax, `$[…]`.
-    pub(super) fn old_arithmetic(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        self.bash_only();
-        let start = self.reader.at();
-        let opening = Opening { word: "$[", line: self.reader.line() };
-        self.reader.eat(opening.word);
+    pub(super) fn parse_bracket_arithmetic(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        self.mark_current_line_bash_only();
+        let start = self.reader.offset();
+        let opening = OpeningToken { word: "$[", line: self.reader.line_number() };
+        self.reader.consume_if_next(opening.word);
         let mut expression = Vec::new();
         let mut open = 0_usize;
-        self.nested(|parser| {
+        self.parse_with_depth_limit(|parser| {
             loop {
-                match parser.expression_piece(opening)? {
+                match parser.peek_char_or_unclosed_error(opening)? {
                     ']' if open == 0 => return Ok(()),
                     '[' => open += 1,
                     ']' => open -= 1,
                     _ => {}
                 }
-                parser.in_expression(&mut expression)?;
+                parser.parse_arithmetic_piece(&mut expression)?;
             }
         })?;
-        if self.reader.since(start).contains("${") {
-            return Err(self.unread("`${` inside `$[`"));
+        if self.reader.text_since(start).contains("${") {
+            return Err(self.unsupported_syntax_error("`${` inside `$[`"));
         }
-        self.reader.next();
-        parts.push(Part::Arithmetic(Box::new(Word { parts: expression })));
+        self.reader.next_char();
+        parts.push(WordPart::Arithmetic(Box::new(ShellWord { parts: expression })));
         Ok(())
     }
 
     /// Parses the offset or length of `${NAME:offset:length}`, up to a `}` or a `:` that is not part of a `?:`
     /// operator.
-    pub(super) fn slice(&mut self, opening: Opening) -> Result<Word> {
+    pub(super) fn parse_substring_offset_or_length(&mut self, opening: OpeningToken) -> Result<ShellWord> {
         let mut parts = Vec::new();
         let mut conditions = 0_usize;
-        self.expression(opening, &mut parts, |next| match next {
+        self.parse_arithmetic_until(opening, &mut parts, |next| match next {
             '?' => {
                 conditions += 1;
                 false
@@ -93,20 +93,20 @@ impl Parser<'_> {
             }
             next => matches!(next, ':' | '}'),
         })?;
-        Ok(Word { parts })
+        Ok(ShellWord { parts })
     }
 
     /// Parses an arithmetic expression up to an unmatched `)`, or up to a character outside parentheses that `is_end`
     /// accepts.
-    fn expression(
+    fn parse_arithmetic_until(
         &mut self,
-        opening: Opening,
-        parts: &mut Vec<Part>,
+        opening: OpeningToken,
+        parts: &mut Vec<WordPart>,
         mut is_end: impl FnMut(char) -> bool,
     ) -> Result<()> {
         let mut open = 0_usize;
         loop {
-            let next = self.expression_piece(opening)?;
+            let next = self.peek_char_or_unclosed_error(opening)?;
             if open == 0 && (next == ')' || is_end(next)) {
                 return Ok(());
             }
@@ -115,47 +115,47 @@ impl Parser<'_> {
                 ')' => open -= 1,
                 _ => {}
             }
-            self.in_expression(parts)?;
+            self.parse_arithmetic_piece(parts)?;
         }
     }
 
-    fn expression_piece(&mut self, opening: Opening) -> Result<char> {
-        self.reader
-            .peek()
-            .ok_or_else(|| SyntaxError::wrong(opening.line, format!("`{}` that does not end", opening.word)))
+    fn peek_char_or_unclosed_error(&mut self, opening: OpeningToken) -> Result<char> {
+        self.reader.peek_char().ok_or_else(|| {
+            ShellSyntaxError::invalid_syntax(opening.line, format!("`{}` that does not end", opening.word))
+        })
     }
 
     /// Parses the next piece of an arithmetic expression. Bash matches single quotes there, and keeps them in the text.
-    fn in_expression(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        if self.reader.peek() != Some('\'') {
-            return self.paired_piece(parts);
+    fn parse_arithmetic_piece(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        if self.reader.peek_char() != Some('\'') {
+            return self.parse_arithmetic_piece_checking_parentheses(parts);
         }
-        self.bash_only();
-        let start = self.reader.at();
+        self.mark_current_line_bash_only();
+        let start = self.reader.offset();
         let mut skipped = Vec::new();
-        self.piece(Quoting::Bare, &mut skipped)?;
-        for character in self.reader.since(start).chars() {
-            push_quoted(parts, character);
+        self.parse_word_piece(QuotingContext::Bare, &mut skipped)?;
+        for character in self.reader.text_since(start).chars() {
+            push_quoted_char(parts, character);
         }
         Ok(())
     }
 
     /// Parses a piece of an arithmetic expression that is not in single quotes. Bash at first only matches the
     /// parentheses, also inside `${…}`, and parses the piece when it runs the command, so errors are not certain.
-    fn paired_piece(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        let start = self.reader.at();
-        let result = self.piece(Quoting::Arithmetic, parts);
-        result.map_err(|error| SyntaxError { is_certain: false, ..error })?;
-        let source = self.reader.since(start);
-        let is_escaped = source.starts_with('\\') && matches!(self.reader.peek(), Some('(' | ')'));
-        if is_escaped || source.starts_with("${") && !has_pairs(source) {
-            self.differs("unbalanced parentheses in arithmetic")?;
+    fn parse_arithmetic_piece_checking_parentheses(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        let start = self.reader.offset();
+        let result = self.parse_word_piece(QuotingContext::Arithmetic, parts);
+        result.map_err(|error| ShellSyntaxError { is_certain: false, ..error })?;
+        let source = self.reader.text_since(start);
+        let is_escaped = source.starts_with('\\') && matches!(self.reader.peek_char(), Some('(' | ')'));
+        if is_escaped || source.starts_with("${") && !has_balanced_parentheses(source) {
+            self.mark_bash_only_and_fail_if_bash("unbalanced parentheses in arithmetic")?;
         }
         Ok(())
     }
 }
 
-fn has_pairs(text: &str) -> bool {
+fn has_balanced_parentheses(text: &str) -> bool {
     let mut open = 0_usize;
     for character in text.chars() {
         match character {

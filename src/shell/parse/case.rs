@@ -1,76 +1,76 @@
 //! Parses the `case` command.
 
-use super::compound::Opening;
+use super::compound::OpeningToken;
 use super::{Parser, Result};
-use crate::shell::syntax::{Arm, ArmEnd, CommandKind, Word};
+use crate::shell::syntax::{CaseArm, CaseArmEnd, CommandKind, ShellWord};
 
 impl Parser<'_> {
-    pub(super) fn case(&mut self, opening: Opening) -> Result<CommandKind> {
-        self.blanks();
-        let subject = self.case_word()?;
-        self.newlines()?;
-        self.end(opening, "in")?;
+    pub(super) fn parse_case_command(&mut self, opening: OpeningToken) -> Result<CommandKind> {
+        self.skip_blanks_and_comment();
+        let subject = self.parse_case_word()?;
+        self.skip_blank_lines_and_read_here_documents()?;
+        self.expect_reserved_word(opening, "in")?;
         let mut arms = Vec::new();
         loop {
-            self.newlines()?;
-            if self.eat_reserved("esac") {
+            self.skip_blank_lines_and_read_here_documents()?;
+            if self.consume_reserved_word_if_next("esac") {
                 return Ok(CommandKind::Case { subject, arms });
             }
-            if self.reader.peek().is_none() {
-                return Err(self.missing("esac", opening));
+            if self.reader.peek_char().is_none() {
+                return Err(self.missing_closing_token_error("esac", opening));
             }
-            let (arm, is_last) = self.arm()?;
+            let (arm, is_last) = self.parse_case_arm()?;
             arms.push(arm);
             if is_last {
-                self.end(opening, "esac")?;
+                self.expect_reserved_word(opening, "esac")?;
                 return Ok(CommandKind::Case { subject, arms });
             }
         }
     }
 
     /// Parses one arm of a `case`. The flag is true if the arm has no terminator such as `;;`, and so must be the last.
-    fn arm(&mut self) -> Result<(Arm, bool)> {
-        let patterns = self.patterns()?;
-        let body = self.list()?;
-        let (end, is_last) = if self.reader.is_at(";;&") {
-            self.bash_only();
-            self.reader.skip(3);
-            (ArmEnd::TryNext, false)
-        } else if self.reader.eat(";;") {
-            (ArmEnd::Leave, false)
-        } else if self.reader.is_at(";&") {
-            self.bash_only();
-            self.reader.skip(2);
-            (ArmEnd::FallThrough, false)
+    fn parse_case_arm(&mut self) -> Result<(CaseArm, bool)> {
+        let patterns = self.parse_case_patterns()?;
+        let body = self.parse_command_list()?;
+        let (end, is_last) = if self.reader.is_next(";;&") {
+            self.mark_current_line_bash_only();
+            self.reader.skip_chars(3);
+            (CaseArmEnd::TryNext, false)
+        } else if self.reader.consume_if_next(";;") {
+            (CaseArmEnd::Leave, false)
+        } else if self.reader.is_next(";&") {
+            self.mark_current_line_bash_only();
+            self.reader.skip_chars(2);
+            (CaseArmEnd::FallThrough, false)
         } else {
-            (ArmEnd::Leave, true)
+            (CaseArmEnd::Leave, true)
         };
-        Ok((Arm { patterns, body, end }, is_last))
+        Ok((CaseArm { patterns, body, end }, is_last))
     }
 
     /// Parses `pattern | pattern)`, with an optional `(` before it.
-    fn patterns(&mut self) -> Result<Vec<Word>> {
-        self.reader.eat("(");
+    fn parse_case_patterns(&mut self) -> Result<Vec<ShellWord>> {
+        self.reader.consume_if_next("(");
         let mut patterns = Vec::new();
         loop {
-            self.blanks();
-            patterns.push(self.case_word()?);
-            self.blanks();
-            if self.reader.eat(")") {
+            self.skip_blanks_and_comment();
+            patterns.push(self.parse_case_word()?);
+            self.skip_blanks_and_comment();
+            if self.reader.consume_if_next(")") {
                 return Ok(patterns);
             }
-            if self.reader.is_at("||") || !self.reader.eat("|") {
-                return Err(self.unexpected_parenthesis());
+            if self.reader.is_next("||") || !self.reader.consume_if_next("|") {
+                return Err(self.unexpected_parenthesis_error());
             }
         }
     }
 
     /// Parses the subject or a pattern of a `case`, which may be a reserved word. Bash treats a `}` there as the end of
     /// an enclosing group.
-    fn case_word(&mut self) -> Result<Word> {
-        if self.reserved() == Some("}") {
-            self.differs("a plain `}` in a `case`")?;
+    fn parse_case_word(&mut self) -> Result<ShellWord> {
+        if self.peek_reserved_word() == Some("}") {
+            self.mark_bash_only_and_fail_if_bash("a plain `}` in a `case`")?;
         }
-        self.needed_word()
+        self.parse_required_word()
     }
 }

@@ -1,126 +1,127 @@
 //! Parses a command of any kind, and the compound commands `{ … }`, `( … )` and `if`.
 
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::{Command, CommandKind, List};
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::{CommandKind, CommandList, ShellCommand};
 
 /// The token that opens a construct, with its line, for the error message if the construct is not closed.
 #[derive(Clone, Copy)]
-pub(super) struct Opening {
+pub(super) struct OpeningToken {
     pub(super) word: &'static str,
     pub(super) line: u32,
 }
 
 impl Parser<'_> {
     /// Parses one command with its redirections.
-    pub(super) fn command(&mut self) -> Result<Command> {
-        self.blanks();
-        let line = self.reader.line();
-        if self.reader.peek() == Some('(') {
-            return self.nested(|parser| parser.parentheses(line));
+    pub(super) fn parse_command(&mut self) -> Result<ShellCommand> {
+        self.skip_blanks_and_comment();
+        let line = self.reader.line_number();
+        if self.reader.peek_char() == Some('(') {
+            return self.parse_with_depth_limit(|parser| parser.parse_subshell_or_arithmetic(line));
         }
-        let Some(word) = self.reserved() else {
-            return self.simple(line);
+        let Some(word) = self.peek_reserved_word() else {
+            return self.parse_simple_command(line);
         };
-        let opening = Opening { word, line };
+        let opening = OpeningToken { word, line };
         if matches!(word, "[[" | "function" | "coproc" | "select") {
-            self.bash_only();
+            self.mark_current_line_bash_only();
         }
         match word {
-            "{" => self.compound(opening, Self::group),
-            "if" => self.compound(opening, Self::branches),
-            "while" | "until" => self.compound(opening, Self::while_loop),
-            "for" => self.compound(opening, Self::for_loop),
-            "case" => self.compound(opening, Self::case),
-            "[[" => self.compound(opening, Self::condition),
-            "function" => self.nested(|parser| parser.function_keyword(line)),
-            "coproc" | "select" => Err(self.unread(format!("`{word}` of bash"))),
-            _ => Err(self.unexpected()),
+            "{" => self.parse_compound_command(opening, Self::parse_brace_group),
+            "if" => self.parse_compound_command(opening, Self::parse_if_command),
+            "while" | "until" => self.parse_compound_command(opening, Self::parse_while_or_until_loop),
+            "for" => self.parse_compound_command(opening, Self::parse_for_loop),
+            "case" => self.parse_compound_command(opening, Self::parse_case_command),
+            "[[" => self.parse_compound_command(opening, Self::parse_double_bracket_test),
+            "function" => self.parse_with_depth_limit(|parser| parser.parse_function_with_keyword(line)),
+            "coproc" | "select" => Err(self.unsupported_syntax_error(format!("`{word}` of bash"))),
+            _ => Err(self.unexpected_token_error()),
         }
     }
 
     /// Parses a command that begins with a reserved word, and the redirections after it.
-    fn compound(
+    fn parse_compound_command(
         &mut self,
-        opening: Opening,
-        parse_body: impl FnOnce(&mut Self, Opening) -> Result<CommandKind>,
-    ) -> Result<Command> {
-        self.reader.eat(opening.word);
-        let kind = self.nested(|parser| parse_body(parser, opening))?;
-        self.redirected(kind, opening.line)
+        opening: OpeningToken,
+        parse_body: impl FnOnce(&mut Self, OpeningToken) -> Result<CommandKind>,
+    ) -> Result<ShellCommand> {
+        self.reader.consume_if_next(opening.word);
+        let kind = self.parse_with_depth_limit(|parser| parse_body(parser, opening))?;
+        self.parse_trailing_redirections(kind, opening.line)
     }
 
     /// Parses the redirections after a compound command. No word may follow them, not even a reserved word.
-    fn redirected(&mut self, kind: CommandKind, line: u32) -> Result<Command> {
+    fn parse_trailing_redirections(&mut self, kind: CommandKind, line: u32) -> Result<ShellCommand> {
         let mut redirects = Vec::new();
         loop {
-            self.blanks();
-            match self.redirect()? {
+            self.skip_blanks_and_comment();
+            match self.try_parse_redirect()? {
                 Some(redirect) => redirects.push(redirect),
                 None => break,
             }
         }
-        let is_ended = self.reader.peek().is_none_or(super::name::ends_word);
+        let is_ended = self.reader.peek_char().is_none_or(super::name::is_word_delimiter);
         if !redirects.is_empty() && !is_ended {
-            return Err(self.unexpected());
+            return Err(self.unexpected_token_error());
         }
-        Ok(Command { kind, redirects, line })
+        Ok(ShellCommand { kind, redirects, line })
     }
 
     /// Parses a subshell `( … )`, or bash's arithmetic command `(( … ))`.
-    fn parentheses(&mut self, line: u32) -> Result<Command> {
-        if self.reader.is_at("((")
-            && let Some(expression) = self.arithmetic("((")?
+    fn parse_subshell_or_arithmetic(&mut self, line: u32) -> Result<ShellCommand> {
+        if self.reader.is_next("((")
+            && let Some(expression) = self.try_parse_arithmetic("((")?
         {
-            self.mark_bash_only(line);
-            return self.redirected(CommandKind::Arithmetic(expression), line);
+            self.mark_line_bash_only(line);
+            return self.parse_trailing_redirections(CommandKind::Arithmetic(expression), line);
         }
-        self.reader.eat("(");
-        let list = self.filled_list()?;
-        if !self.reader.eat(")") {
-            return Err(self.missing(")", Opening { word: "(", line }));
+        self.reader.consume_if_next("(");
+        let list = self.parse_non_empty_command_list()?;
+        if !self.reader.consume_if_next(")") {
+            return Err(self.missing_closing_token_error(")", OpeningToken { word: "(", line }));
         }
-        self.redirected(CommandKind::Subshell(list), line)
+        self.parse_trailing_redirections(CommandKind::Subshell(list), line)
     }
 
-    fn group(&mut self, opening: Opening) -> Result<CommandKind> {
-        Ok(CommandKind::Group(self.list_until("}", opening)?))
+    fn parse_brace_group(&mut self, opening: OpeningToken) -> Result<CommandKind> {
+        Ok(CommandKind::Group(self.parse_commands_until("}", opening)?))
     }
 
-    fn branches(&mut self, opening: Opening) -> Result<CommandKind> {
+    fn parse_if_command(&mut self, opening: OpeningToken) -> Result<CommandKind> {
         let mut branches = Vec::new();
         loop {
-            let condition = self.list_until("then", opening)?;
-            let body = self.filled_list()?;
+            let condition = self.parse_commands_until("then", opening)?;
+            let body = self.parse_non_empty_command_list()?;
             branches.push((condition, body));
-            if !self.eat_reserved("elif") {
+            if !self.consume_reserved_word_if_next("elif") {
                 break;
             }
         }
-        let otherwise = if self.eat_reserved("else") { Some(self.filled_list()?) } else { None };
-        self.end(opening, "fi")?;
+        let otherwise =
+            if self.consume_reserved_word_if_next("else") { Some(self.parse_non_empty_command_list()?) } else { None };
+        self.expect_reserved_word(opening, "fi")?;
         Ok(CommandKind::If { branches, otherwise })
     }
 
     /// Parses at least one command, and then consumes the reserved word `closing_word`.
-    pub(super) fn list_until(&mut self, closing_word: &str, opening: Opening) -> Result<List> {
-        let list = self.filled_list()?;
-        self.end(opening, closing_word)?;
+    pub(super) fn parse_commands_until(&mut self, closing_word: &str, opening: OpeningToken) -> Result<CommandList> {
+        let list = self.parse_non_empty_command_list()?;
+        self.expect_reserved_word(opening, closing_word)?;
         Ok(list)
     }
 
     /// Consumes the reserved word `expected`, or returns an error if it does not come next.
-    pub(super) fn end(&mut self, opening: Opening, expected: &str) -> Result<()> {
-        if self.eat_reserved(expected) {
+    pub(super) fn expect_reserved_word(&mut self, opening: OpeningToken, expected: &str) -> Result<()> {
+        if self.consume_reserved_word_if_next(expected) {
             return Ok(());
         }
-        Err(self.missing(expected, opening))
+        Err(self.missing_closing_token_error(expected, opening))
     }
 
     /// Returns the error for a construct whose closing token `expected` does not come next.
-    pub(super) fn missing(&mut self, expected: &str, opening: Opening) -> SyntaxError {
-        if self.reader.peek().is_some() {
-            return self.unexpected();
+    pub(super) fn missing_closing_token_error(&mut self, expected: &str, opening: OpeningToken) -> ShellSyntaxError {
+        if self.reader.peek_char().is_some() {
+            return self.unexpected_token_error();
         }
-        SyntaxError::wrong(opening.line, format!("`{}` without `{expected}`", opening.word))
+        ShellSyntaxError::invalid_syntax(opening.line, format!("`{}` without `{expected}`", opening.word))
     }
 }

@@ -1,119 +1,122 @@
 //! Parses bash's conditional command, `[[ … ]]`.
 
-use super::compound::Opening;
-use super::name::ends_word;
-use super::word::Style;
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::{CommandKind, Part, Word};
+use super::compound::OpeningToken;
+use super::name::is_word_delimiter;
+use super::word::WordSyntax;
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::{CommandKind, ShellWord, WordPart};
 
 /// The letters of the unary operators of `[[ … ]]`, such as the `f` of `-f`.
-const UNARY: &str = "abcdefghknoprstuvwxzGLNORS";
+const UNARY_OPERATOR_LETTERS: &str = "abcdefghknoprstuvwxzGLNORS";
 /// The binary operators of `[[ … ]]` that are parsed as words, which `<` and `>` are not.
-const BINARY: [&str; 13] = ["=", "==", "!=", "=~", "-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-nt", "-ot", "-ef"];
+const BINARY_OPERATORS: [&str; 13] =
+    ["=", "==", "!=", "=~", "-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-nt", "-ot", "-ef"];
 
 impl Parser<'_> {
-    pub(super) fn condition(&mut self, opening: Opening) -> Result<CommandKind> {
+    pub(super) fn parse_double_bracket_test(&mut self, opening: OpeningToken) -> Result<CommandKind> {
         let mut words = Vec::new();
-        self.alternatives(&mut words, opening)?;
-        self.newlines()?;
-        if self.reserved() != Some("]]") {
-            return Err(self.not_in_condition(opening));
+        self.parse_test_expression(&mut words, opening)?;
+        self.skip_blank_lines_and_read_here_documents()?;
+        if self.peek_reserved_word() != Some("]]") {
+            return Err(self.malformed_test_error(opening));
         }
-        self.reader.eat("]]");
+        self.reader.consume_if_next("]]");
         Ok(CommandKind::Condition(words))
     }
 
     /// Parses the terms of `[[ … ]]` that are joined by `&&` and `||`, and appends their words to `words`.
-    fn alternatives(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
+    fn parse_test_expression(&mut self, words: &mut Vec<ShellWord>, opening: OpeningToken) -> Result<()> {
         loop {
-            self.term(words, opening)?;
-            self.newlines()?;
-            let Some(connector) = ["&&", "||"].into_iter().find(|connector| self.reader.eat(connector)) else {
+            self.parse_test_term(words, opening)?;
+            self.skip_blank_lines_and_read_here_documents()?;
+            let Some(connector) = ["&&", "||"].into_iter().find(|connector| self.reader.consume_if_next(connector))
+            else {
                 return Ok(());
             };
             words.push(make_bare_word(connector));
         }
     }
 
-    fn term(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
-        self.newlines()?;
-        while self.eat_negation() {
+    fn parse_test_term(&mut self, words: &mut Vec<ShellWord>, opening: OpeningToken) -> Result<()> {
+        self.skip_blank_lines_and_read_here_documents()?;
+        while self.consume_negation_if_next() {
             words.push(make_bare_word("!"));
-            self.newlines()?;
+            self.skip_blank_lines_and_read_here_documents()?;
         }
-        if self.reader.eat("(") {
+        if self.reader.consume_if_next("(") {
             words.push(make_bare_word("("));
-            self.nested(|parser| parser.alternatives(words, opening))?;
-            if !self.reader.eat(")") {
-                return Err(self.not_in_condition(opening));
+            self.parse_with_depth_limit(|parser| parser.parse_test_expression(words, opening))?;
+            if !self.reader.consume_if_next(")") {
+                return Err(self.malformed_test_error(opening));
             }
             words.push(make_bare_word(")"));
             return Ok(());
         }
-        let first = self.operand(Style::Plain, opening)?;
-        let is_unary = first.bare().and_then(|text| text.strip_prefix('-')).is_some_and(is_unary);
+        let first = self.parse_test_operand(WordSyntax::Plain, opening)?;
+        let is_unary =
+            first.as_unquoted_literal().and_then(|text| text.strip_prefix('-')).is_some_and(is_unary_operator_letter);
         words.push(first);
-        self.blanks();
+        self.skip_blanks_and_comment();
         if is_unary {
-            words.push(self.operand(Style::Plain, opening)?);
+            words.push(self.parse_test_operand(WordSyntax::Plain, opening)?);
             return Ok(());
         }
-        self.second_operand(words, opening)
+        self.parse_binary_operator_and_operand(words, opening)
     }
 
     /// Parses a binary operator and its right operand, if they follow the first word of a term in `[[ … ]]`.
-    fn second_operand(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
-        if let Some(operator @ ('<' | '>')) = self.reader.peek() {
-            self.reader.next();
+    fn parse_binary_operator_and_operand(&mut self, words: &mut Vec<ShellWord>, opening: OpeningToken) -> Result<()> {
+        if let Some(operator @ ('<' | '>')) = self.reader.peek_char() {
+            self.reader.next_char();
             words.push(make_bare_word(operator.encode_utf8(&mut [0; 4])));
-            self.blanks();
-            words.push(self.operand(Style::Plain, opening)?);
+            self.skip_blanks_and_comment();
+            words.push(self.parse_test_operand(WordSyntax::Plain, opening)?);
             return Ok(());
         }
-        if !self.is_at_word() || self.reserved() == Some("]]") {
+        if !self.is_at_word() || self.peek_reserved_word() == Some("]]") {
             return Ok(());
         }
-        let operator = self.word()?;
-        let style = match operator.bare() {
-            Some("=~") => Style::Expression,
-            Some("=" | "==" | "!=") => Style::Pattern,
-            Some(text) if BINARY.contains(&text) => Style::Plain,
-            _ => return Err(self.unread("`[[` with two words and no operator between them")),
+        let operator = self.parse_word()?;
+        let style = match operator.as_unquoted_literal() {
+            Some("=~") => WordSyntax::Regex,
+            Some("=" | "==" | "!=") => WordSyntax::ExtendedGlob,
+            Some(text) if BINARY_OPERATORS.contains(&text) => WordSyntax::Plain,
+            _ => return Err(self.unsupported_syntax_error("`[[` with two words and no operator between them")),
         };
         words.push(operator);
-        self.blanks();
-        words.push(self.operand(style, opening)?);
+        self.skip_blanks_and_comment();
+        words.push(self.parse_test_operand(style, opening)?);
         Ok(())
     }
 
-    fn operand(&mut self, style: Style, opening: Opening) -> Result<Word> {
-        let is_parenthesis = style == Style::Expression && matches!(self.reader.peek(), Some('(' | '|'));
-        if !self.is_at_word() && !is_parenthesis || self.reserved() == Some("]]") {
-            return Err(self.not_in_condition(opening));
+    fn parse_test_operand(&mut self, style: WordSyntax, opening: OpeningToken) -> Result<ShellWord> {
+        let is_parenthesis = style == WordSyntax::Regex && matches!(self.reader.peek_char(), Some('(' | '|'));
+        if !self.is_at_word() && !is_parenthesis || self.peek_reserved_word() == Some("]]") {
+            return Err(self.malformed_test_error(opening));
         }
-        self.styled_word(style)
+        self.parse_word_with_syntax(style)
     }
 
     /// Consumes a `!` that is a whole word, and returns true if it did.
-    fn eat_negation(&mut self) -> bool {
-        self.reader.look(1).is_none_or(ends_word) && self.reader.eat("!")
+    fn consume_negation_if_next(&mut self) -> bool {
+        self.reader.peek_nth_char(1).is_none_or(is_word_delimiter) && self.reader.consume_if_next("!")
     }
 
     /// Returns the error for a malformed `[[ … ]]`. The error is certain only at the end of the script: elsewhere bash
     /// exits with status 0, or discards only this command.
-    fn not_in_condition(&mut self, opening: Opening) -> SyntaxError {
-        match self.reader.peek() {
-            None => SyntaxError::wrong(opening.line, "`[[` without `]]`"),
-            Some(_) => self.unread("`[[` that is not put together as bash wants it"),
+    fn malformed_test_error(&mut self, opening: OpeningToken) -> ShellSyntaxError {
+        match self.reader.peek_char() {
+            None => ShellSyntaxError::invalid_syntax(opening.line, "`[[` without `]]`"),
+            Some(_) => self.unsupported_syntax_error("`[[` that is not put together as bash wants it"),
         }
     }
 }
 
 /// Returns true if `-` followed by `letter` is a unary operator of `[[ … ]]`.
-fn is_unary(letter: &str) -> bool {
-    letter.len() == 1 && UNARY.contains(letter)
+fn is_unary_operator_letter(letter: &str) -> bool {
+    letter.len() == 1 && UNARY_OPERATOR_LETTERS.contains(letter)
 }
 
-fn make_bare_word(text: &str) -> Word {
-    Word { parts: vec![Part::Bare(text.to_owned())] }
+fn make_bare_word(text: &str) -> ShellWord {
+    ShellWord { parts: vec![WordPart::Bare(text.to_owned())] }
 }

@@ -1,104 +1,106 @@
 //! Parses the expansions that begin with `$`, and command substitutions in backquotes.
 
-use super::name::begins_name;
-use super::quotes::Quoting;
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::{List, Operation, Parameter, Part};
+use super::name::can_start_variable_name;
+use super::quotes::QuotingContext;
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::{CommandList, Parameter, ParameterOperation, WordPart};
 use std::sync::Arc;
 
 impl Parser<'_> {
     /// Parses an expansion that begins with `$`, or a literal `$`.
-    pub(super) fn dollar(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
-        match self.reader.look(1) {
-            Some('(') => self.substitution(parts),
+    pub(super) fn parse_dollar_expansion(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
+        match self.reader.peek_nth_char(1) {
+            Some('(') => self.parse_command_or_arithmetic_substitution(parts),
             Some('{') => {
-                let parameter = self.nested(|parser| parser.braces(quoting))?;
-                parts.push(Part::Parameter(Box::new(parameter)));
+                let parameter = self.parse_with_depth_limit(|parser| parser.parse_braced_parameter(quoting))?;
+                parts.push(WordPart::Parameter(Box::new(parameter)));
                 Ok(())
             }
-            Some('[') => self.old_arithmetic(parts),
-            Some('\'') if quoting.is_bare() => self.ansi_quotes(parts),
-            Some('\'') if quoting == Quoting::DoubleWord => {
-                self.differs("`$'` inside quotes")?;
-                self.plain_dollar(quoting, parts);
+            Some('[') => self.parse_bracket_arithmetic(parts),
+            Some('\'') if quoting.acts_as_unquoted() => self.parse_ansi_c_string(parts),
+            Some('\'') if quoting == QuotingContext::DoubleWord => {
+                self.mark_bash_only_and_fail_if_bash("`$'` inside quotes")?;
+                self.parse_literal_dollar(quoting, parts);
                 Ok(())
             }
-            Some('"') if quoting.is_bare() => {
-                self.bash_only();
-                self.reader.next();
-                let quoted = self.double_quotes(quoting)?;
-                parts.push(Part::DoubleQuoted(quoted));
+            Some('"') if quoting.acts_as_unquoted() => {
+                self.mark_current_line_bash_only();
+                self.reader.next_char();
+                let quoted = self.parse_double_quoted_string(quoting)?;
+                parts.push(WordPart::DoubleQuoted(quoted));
                 Ok(())
             }
-            Some(next) if begins_name(next) => {
-                self.reader.next();
-                let name = self.name();
-                parts.push(value_of(name));
+            Some(next) if can_start_variable_name(next) => {
+                self.reader.next_char();
+                let name = self.parse_variable_name();
+                parts.push(make_parameter_expansion(name));
                 Ok(())
             }
-            Some(next) if next.is_ascii_digit() || is_special(next) => {
-                self.reader.skip(2);
-                parts.push(value_of(next.to_string()));
+            Some(next) if next.is_ascii_digit() || is_special_parameter(next) => {
+                self.reader.skip_chars(2);
+                parts.push(make_parameter_expansion(next.to_string()));
                 Ok(())
             }
             _ => {
-                self.plain_dollar(quoting, parts);
+                self.parse_literal_dollar(quoting, parts);
                 Ok(())
             }
         }
     }
 
-    fn plain_dollar(&mut self, quoting: Quoting, parts: &mut Vec<Part>) {
-        self.reader.next();
-        super::quotes::push(quoting, parts, '$');
+    fn parse_literal_dollar(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) {
+        self.reader.next_char();
+        super::quotes::push_literal_char(quoting, parts, '$');
     }
 
     /// Parses an arithmetic expansion `$((…))` or a command substitution `$(…)`.
-    fn substitution(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        if !self.reader.is_at("$((") {
-            self.reader.next();
-            let list = self.substituted_list()?;
-            parts.push(Part::Substitution(list));
+    fn parse_command_or_arithmetic_substitution(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        if !self.reader.is_next("$((") {
+            self.reader.next_char();
+            let list = self.parse_substitution_body()?;
+            parts.push(WordPart::Substitution(list));
             return Ok(());
         }
-        if let Some(expression) = self.nested(|parser| parser.arithmetic("$(("))? {
-            parts.push(Part::Arithmetic(Box::new(expression)));
+        if let Some(expression) = self.parse_with_depth_limit(|parser| parser.try_parse_arithmetic("$(("))? {
+            parts.push(WordPart::Arithmetic(Box::new(expression)));
             return Ok(());
         }
         // Dash and busybox treat this `$((` as unterminated arithmetic. Bash matches the parentheses, and parses the
         // commands between them only when it runs them.
-        self.bash_only();
-        let end = self.paired_end()?;
-        self.reader.next();
-        let list = self.substituted_list().map_err(|error| SyntaxError { is_certain: false, ..error })?;
-        if self.reader.at() != end {
-            return Err(self.unread("a substitution that begins with `$((` and holds unpaired parentheses"));
+        self.mark_current_line_bash_only();
+        let end = self.find_end_of_balanced_substitution()?;
+        self.reader.next_char();
+        let list = self.parse_substitution_body().map_err(|error| ShellSyntaxError { is_certain: false, ..error })?;
+        if self.reader.offset() != end {
+            return Err(
+                self.unsupported_syntax_error("a substitution that begins with `$((` and holds unpaired parentheses")
+            );
         }
-        parts.push(Part::Substitution(list));
+        parts.push(WordPart::Substitution(list));
         Ok(())
     }
 
     /// Parses the commands of a substitution, starting at the `(`. Its here-documents are kept apart from those of the
     /// enclosing command.
-    pub(super) fn substituted_list(&mut self) -> Result<Arc<List>> {
-        let line = self.reader.line();
-        self.reader.eat("(");
-        let pending = std::mem::take(&mut self.pending);
+    pub(super) fn parse_substitution_body(&mut self) -> Result<Arc<CommandList>> {
+        let line = self.reader.line_number();
+        self.reader.consume_if_next("(");
+        let pending = std::mem::take(&mut self.pending_here_documents);
         let here_texts = std::mem::take(&mut self.here_texts);
         let is_inner = std::mem::replace(&mut self.is_in_substitution, true);
-        let mut list = self.nested(Self::list)?;
+        let mut list = self.parse_with_depth_limit(Self::parse_command_list)?;
         self.is_in_substitution = is_inner;
-        match self.reader.peek() {
-            None => return Err(SyntaxError::wrong(line, "`$(` without `)`")),
+        match self.reader.peek_char() {
+            None => return Err(ShellSyntaxError::invalid_syntax(line, "`$(` without `)`")),
             Some(')') => {}
-            Some(_) => return Err(self.unexpected()),
+            Some(_) => return Err(self.unexpected_token_error()),
         }
-        if !self.pending.is_empty() {
-            return Err(self.unread("a here-document without its text inside a substitution"));
+        if !self.pending_here_documents.is_empty() {
+            return Err(self.unsupported_syntax_error("a here-document without its text inside a substitution"));
         }
-        self.reader.next();
-        self.place_here_documents(&mut list);
-        self.pending = pending;
+        self.reader.next_char();
+        self.attach_here_documents_to_list(&mut list);
+        self.pending_here_documents = pending;
         self.here_texts = here_texts;
         Ok(Arc::new(list))
     }
@@ -106,57 +108,61 @@ impl Parser<'_> {
     /// Parses a command substitution in backquotes as a separate script. A backslash before some characters is removed
     /// first, and so are line continuations, even inside single quotes. Line numbers after such a continuation are too
     /// low.
-    pub(super) fn backquotes(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
-        let line = self.reader.line();
-        self.reader.next();
-        let start = self.reader.at();
+    pub(super) fn parse_backquote_substitution(
+        &mut self,
+        quoting: QuotingContext,
+        parts: &mut Vec<WordPart>,
+    ) -> Result<()> {
+        let line = self.reader.line_number();
+        self.reader.next_char();
+        let start = self.reader.offset();
         let mut text = String::new();
         loop {
-            match self.reader.next() {
-                None => return Err(SyntaxError::wrong(line, "a backquote without a second one")),
+            match self.reader.next_char() {
+                None => return Err(ShellSyntaxError::invalid_syntax(line, "a backquote without a second one")),
                 Some('`') => break,
-                Some('\\') => self.backquoted_backslash(quoting, &mut text)?,
+                Some('\\') => self.unescape_backslash_in_backquotes(quoting, &mut text)?,
                 Some(next) => text.push(next),
             }
         }
-        if quoting == Quoting::Double && has_quoted_brace_list(self.reader.since(start)) {
-            self.differs("a list in braces between quotes in quoted backquotes")?;
+        if quoting == QuotingContext::Double && has_quoted_brace_list(self.reader.text_since(start)) {
+            self.mark_bash_only_and_fail_if_bash("a list in braces between quotes in quoted backquotes")?;
         }
-        let list = self.read_apart(&text, line, |parser| {
-            let mut list = parser.list()?;
-            if parser.reader.peek().is_some() {
-                return Err(parser.unexpected());
+        let list = self.parse_embedded_text(&text, line, |parser| {
+            let mut list = parser.parse_command_list()?;
+            if parser.reader.peek_char().is_some() {
+                return Err(parser.unexpected_token_error());
             }
-            if !parser.pending.is_empty() {
-                return Err(parser.unread("a here-document without its text inside a substitution"));
+            if !parser.pending_here_documents.is_empty() {
+                return Err(parser.unsupported_syntax_error("a here-document without its text inside a substitution"));
             }
-            parser.place_here_documents(&mut list);
+            parser.attach_here_documents_to_list(&mut list);
             Ok(list)
         })?;
-        parts.push(Part::Substitution(Arc::new(list)));
+        parts.push(WordPart::Substitution(Arc::new(list)));
         Ok(())
     }
 
-    fn backquoted_backslash(&mut self, quoting: Quoting, text: &mut String) -> Result<()> {
-        let next = self.reader.rest().chars().next();
+    fn unescape_backslash_in_backquotes(&mut self, quoting: QuotingContext, text: &mut String) -> Result<()> {
+        let next = self.reader.remaining_text().chars().next();
         if next == Some('"') {
             match quoting {
-                Quoting::Bare => text.push('\\'),
-                Quoting::Double | Quoting::DoubleWord | Quoting::Inner => {}
+                QuotingContext::Bare => text.push('\\'),
+                QuotingContext::Double | QuotingContext::DoubleWord | QuotingContext::Inner => {}
                 // Dash removes this backslash, and bash keeps it.
-                Quoting::Here | Quoting::HereWord => {
-                    self.bash_only();
+                QuotingContext::Here | QuotingContext::HereWord => {
+                    self.mark_current_line_bash_only();
                     text.push('\\');
                 }
-                Quoting::Pattern | Quoting::HerePattern | Quoting::Arithmetic => {
-                    self.differs("a backslash before a quote in backquotes")?;
+                QuotingContext::Pattern | QuotingContext::HerePattern | QuotingContext::Arithmetic => {
+                    self.mark_bash_only_and_fail_if_bash("a backslash before a quote in backquotes")?;
                     text.push('\\');
                 }
             }
         } else if !matches!(next, Some('$' | '`' | '\\')) {
             text.push('\\');
         }
-        if let Some(next) = self.reader.next_raw() {
+        if let Some(next) = self.reader.next_raw_char() {
             text.push(next);
         }
         Ok(())
@@ -177,10 +183,10 @@ fn has_quoted_brace_list(source: &str) -> bool {
 }
 
 /// Returns true if `character` names a special parameter, as in `$@` or `$?`.
-pub(super) fn is_special(character: char) -> bool {
+pub(super) fn is_special_parameter(character: char) -> bool {
     matches!(character, '@' | '*' | '#' | '?' | '-' | '$' | '!')
 }
 
-fn value_of(parameter_name: String) -> Part {
-    Part::Parameter(Box::new(Parameter { name: parameter_name, index: None, operation: Operation::Value }))
+fn make_parameter_expansion(parameter_name: String) -> WordPart {
+    WordPart::Parameter(Box::new(Parameter { name: parameter_name, index: None, operation: ParameterOperation::Value }))
 }

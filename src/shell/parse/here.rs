@@ -1,15 +1,15 @@
 //! Parses here-documents. A body begins after the next line break, so it is attached to its command afterwards.
 
 use super::{Parser, Result};
-use crate::shell::syntax::{Command, CommandKind, List, Part, RedirectKind, Word};
+use crate::shell::syntax::{CommandKind, CommandList, RedirectKind, ShellCommand, ShellWord, WordPart};
 
 /// Bash does not accept more here-documents on one line.
-const MAX_PENDING: usize = 16;
+const MAX_HERE_DOCUMENTS_PER_LINE: usize = 16;
 
 /// A here-document whose body has not been read yet.
-pub(super) struct Pending {
+pub(super) struct PendingHereDocument {
     /// The line that ends the here-document, such as `EOF`.
-    end: String,
+    delimiter: String,
     is_quoted: bool,
     /// True for `<<-`, which removes the tabs at the start of each line.
     drops_tabs: bool,
@@ -17,99 +17,107 @@ pub(super) struct Pending {
 
 impl<'a> Parser<'a> {
     /// Parses the delimiter after `<<` or `<<-`, and returns a redirection whose body is attached later.
-    pub(super) fn here(&mut self, drops_tabs: bool) -> Result<RedirectKind> {
-        self.blanks();
+    pub(super) fn parse_here_document_start(&mut self, drops_tabs: bool) -> Result<RedirectKind> {
+        self.skip_blanks_and_comment();
         if !self.is_at_word() {
-            return Err(self.unexpected());
+            return Err(self.unexpected_token_error());
         }
-        let (end, is_quoted) = self.end_word()?;
-        if self.pending.len() >= MAX_PENDING {
-            return Err(self.unread(format!("more than {MAX_PENDING} here-documents on one line")));
+        let (end, is_quoted) = self.parse_here_document_delimiter()?;
+        if self.pending_here_documents.len() >= MAX_HERE_DOCUMENTS_PER_LINE {
+            return Err(self.unsupported_syntax_error(format!(
+                "more than {MAX_HERE_DOCUMENTS_PER_LINE} here-documents on one line"
+            )));
         }
-        self.pending.push(Pending { delimiter: end, is_quoted, drops_tabs });
-        Ok(RedirectKind::Here(Word::default()))
+        self.pending_here_documents.push(PendingHereDocument { delimiter: end, is_quoted, drops_tabs });
+        Ok(RedirectKind::HereDocument(ShellWord::default()))
     }
 
     /// Returns the delimiter of a here-document without quotes, and true if it was quoted. The delimiter is not
     /// expanded.
-    fn end_word(&mut self) -> Result<(String, bool)> {
+    fn parse_here_document_delimiter(&mut self) -> Result<(String, bool)> {
         let mut end = String::new();
-        let word = self.word()?;
+        let word = self.parse_word()?;
         let mut is_quoted = false;
         let mut parts = word.parts.iter().collect::<Vec<_>>();
         parts.reverse();
         while let Some(part) = parts.pop() {
             match part {
-                Part::Bare(text) => end.push_str(text),
-                Part::Quoted(text) => {
+                WordPart::Bare(text) => end.push_str(text),
+                WordPart::Quoted(text) => {
                     is_quoted = true;
                     end.push_str(text);
                 }
-                Part::DoubleQuoted(inner) => {
+                WordPart::DoubleQuoted(inner) => {
                     is_quoted = true;
                     parts.extend(inner.iter().rev());
                 }
-                _ => return Err(self.unread("the end word of a here-document with a dollar or backquote")),
+                _ => {
+                    return Err(
+                        self.unsupported_syntax_error("the end word of a here-document with a dollar or backquote")
+                    );
+                }
             }
         }
         if end.contains('\n') {
-            return Err(self.unread("the end word of a here-document over several lines"));
+            return Err(self.unsupported_syntax_error("the end word of a here-document over several lines"));
         }
         Ok((end, is_quoted))
     }
 
     /// Parses the bodies of the here-documents that were started on the line that has just ended.
-    pub(super) fn here_documents(&mut self) -> Result<()> {
-        for pending in std::mem::take(&mut self.pending) {
-            let word = self.nested(|parser| parser.here_text(&pending))?;
+    pub(super) fn parse_pending_here_documents(&mut self) -> Result<()> {
+        for pending in std::mem::take(&mut self.pending_here_documents) {
+            let word = self.parse_with_depth_limit(|parser| parser.parse_here_document_body(&pending))?;
             self.here_texts.push_back(word);
         }
         Ok(())
     }
 
-    fn here_text(&mut self, pending: &Pending) -> Result<Word> {
-        let first_line = self.reader.line();
+    fn parse_here_document_body(&mut self, pending: &PendingHereDocument) -> Result<ShellWord> {
+        let first_line = self.reader.line_number();
         let mut text = String::new();
         loop {
-            let line = self.here_line(pending)?;
+            let line = self.read_here_document_line(pending)?;
             let content = if pending.drops_tabs { line.trim_start_matches('\t') } else { line };
-            let after_delimiter = content.strip_prefix(&pending.end);
+            let after_delimiter = content.strip_prefix(&pending.delimiter);
             let is_end = matches!(after_delimiter, Some("" | "\n"));
             if is_end || line.is_empty() {
                 break;
             }
             text.push_str(content);
             if pending.drops_tabs && !pending.is_quoted && content.starts_with("\\\n") {
-                self.differs("nothing but tabs before a backslash at the end of a line")?;
+                self.mark_bash_only_and_fail_if_bash("nothing but tabs before a backslash at the end of a line")?;
             }
             if self.is_in_substitution && after_delimiter.is_some_and(|after_delimiter| after_delimiter.contains(')')) {
-                self.differs("a line that bash takes for the end of a here-document and of its substitution")?;
+                self.mark_bash_only_and_fail_if_bash(
+                    "a line that bash takes for the end of a here-document and of its substitution",
+                )?;
             }
         }
         if text.is_empty() {
-            return Ok(Word::default());
+            return Ok(ShellWord::default());
         }
         if pending.is_quoted {
-            return Ok(Word { parts: vec![Part::Quoted(text)] });
+            return Ok(ShellWord { parts: vec![WordPart::Quoted(text)] });
         }
-        self.read_apart(&text, first_line, |parser| {
+        self.parse_embedded_text(&text, first_line, |parser| {
             let mut parts = Vec::new();
-            while parser.reader.peek().is_some() {
-                parser.piece(super::quotes::Quoting::Here, &mut parts)?;
+            while parser.reader.peek_char().is_some() {
+                parser.parse_word_piece(super::quotes::QuotingContext::Here, &mut parts)?;
             }
-            Ok(Word { parts })
+            Ok(ShellWord { parts })
         })
     }
 
     /// Reads the next line of a here-document, with its line break. If the delimiter is unquoted, a final backslash
     /// joins the following line.
-    fn here_line(&mut self, pending: &Pending) -> Result<&'a str> {
-        let start = self.reader.at();
+    fn read_here_document_line(&mut self, pending: &PendingHereDocument) -> Result<&'a str> {
+        let start = self.reader.offset();
         let mut is_joined = false;
         loop {
-            let rest = self.reader.rest();
+            let rest = self.reader.remaining_text();
             let line = rest.split_inclusive('\n').next().unwrap_or_default();
-            self.reader.skip_raw(line.len());
+            self.reader.skip_bytes(line.len());
             let content = line.strip_suffix('\n').unwrap_or(line);
             let backslashes = content.len() - content.trim_end_matches('\\').len();
             if pending.is_quoted || backslashes.is_multiple_of(2) || content.len() == line.len() {
@@ -117,14 +125,14 @@ impl<'a> Parser<'a> {
             }
             is_joined = true;
         }
-        if is_joined && is_joined_end(self.reader.since(start), pending) {
-            self.differs("the end of a here-document over several lines")?;
+        if is_joined && is_delimiter_after_joining_lines(self.reader.text_since(start), pending) {
+            self.mark_bash_only_and_fail_if_bash("the end of a here-document over several lines")?;
         }
-        Ok(self.reader.since(start))
+        Ok(self.reader.text_since(start))
     }
 
     /// Attaches the parsed here-document bodies to the redirections in `list`, which are in the same order.
-    pub(super) fn place_here_documents(&mut self, list: &mut List) {
+    pub(super) fn attach_here_documents_to_list(&mut self, list: &mut CommandList) {
         if self.here_texts.is_empty() {
             return;
         }
@@ -132,44 +140,46 @@ impl<'a> Parser<'a> {
             let rest = item.rest.iter_mut().map(|(_, pipeline)| pipeline);
             for pipeline in std::iter::once(&mut item.first).chain(rest) {
                 for command in &mut pipeline.commands {
-                    self.place_in_command(command);
+                    self.attach_here_documents_to_command(command);
                 }
             }
         }
     }
 
-    fn place_in_command(&mut self, command: &mut Command) {
+    fn attach_here_documents_to_command(&mut self, command: &mut ShellCommand) {
         match &mut command.kind {
             CommandKind::Simple { .. }
             | CommandKind::Declare { .. }
             | CommandKind::Condition(_)
             | CommandKind::Arithmetic(_) => {}
-            CommandKind::Group(list) | CommandKind::Subshell(list) => self.place_here_documents(list),
+            CommandKind::Group(list) | CommandKind::Subshell(list) => self.attach_here_documents_to_list(list),
             CommandKind::If { branches, otherwise } => {
                 for (condition, body) in branches {
-                    self.place_here_documents(condition);
-                    self.place_here_documents(body);
+                    self.attach_here_documents_to_list(condition);
+                    self.attach_here_documents_to_list(body);
                 }
-                self.place_here_documents(otherwise.as_mut().unwrap_or(&mut List::new()));
+                self.attach_here_documents_to_list(otherwise.as_mut().unwrap_or(&mut CommandList::new()));
             }
             CommandKind::Loop { condition, body, .. } => {
-                self.place_here_documents(condition);
-                self.place_here_documents(body);
+                self.attach_here_documents_to_list(condition);
+                self.attach_here_documents_to_list(body);
             }
-            CommandKind::For { body, .. } | CommandKind::ArithmeticFor { body, .. } => self.place_here_documents(body),
+            CommandKind::For { body, .. } | CommandKind::ArithmeticFor { body, .. } => {
+                self.attach_here_documents_to_list(body)
+            }
             CommandKind::Case { arms, .. } => {
                 for arm in arms {
-                    self.place_here_documents(&mut arm.body);
+                    self.attach_here_documents_to_list(&mut arm.body);
                 }
             }
             CommandKind::Function { body, .. } => {
                 if let Some(body) = std::sync::Arc::get_mut(body) {
-                    self.place_in_command(body);
+                    self.attach_here_documents_to_command(body);
                 }
             }
         }
         for redirect in &mut command.redirects {
-            if let RedirectKind::Here(word) = &mut redirect.kind {
+            if let RedirectKind::HereDocument(word) = &mut redirect.kind {
                 *word = self.here_texts.pop_front().unwrap_or_default();
             }
         }
@@ -177,8 +187,8 @@ impl<'a> Parser<'a> {
 }
 
 /// Returns true if `lines`, without their line continuations, are the delimiter of the here-document.
-fn is_joined_end(lines: &str, pending: &Pending) -> bool {
+fn is_delimiter_after_joining_lines(lines: &str, pending: &PendingHereDocument) -> bool {
     let joined = lines.replace("\\\n", "");
     let joined = if pending.drops_tabs { joined.trim_start_matches('\t') } else { &joined };
-    joined.strip_suffix('\n').unwrap_or(joined) == pending.end
+    joined.strip_suffix('\n').unwrap_or(joined) == pending.delimiter
 }

@@ -1,92 +1,94 @@
 //! Parses the loops `while`, `until` and `for`.
 
-use super::compound::Opening;
+use super::compound::OpeningToken;
 use super::name::is_variable_name;
 use super::{Parser, Result};
-use crate::shell::syntax::{CommandKind, List, Word};
+use crate::shell::syntax::{CommandKind, CommandList, ShellWord};
 
 impl Parser<'_> {
-    pub(super) fn while_loop(&mut self, opening: Opening) -> Result<CommandKind> {
-        let condition = self.list_until("do", opening)?;
-        let body = self.list_until("done", opening)?;
+    pub(super) fn parse_while_or_until_loop(&mut self, opening: OpeningToken) -> Result<CommandKind> {
+        let condition = self.parse_commands_until("do", opening)?;
+        let body = self.parse_commands_until("done", opening)?;
         Ok(CommandKind::Loop { is_until: opening.word == "until", condition, body })
     }
 
-    pub(super) fn for_loop(&mut self, opening: Opening) -> Result<CommandKind> {
-        self.blanks();
-        if self.reader.is_at("((") {
-            return self.arithmetic_for(opening);
+    pub(super) fn parse_for_loop(&mut self, opening: OpeningToken) -> Result<CommandKind> {
+        self.skip_blanks_and_comment();
+        if self.reader.is_next("((") {
+            return self.parse_arithmetic_for_loop(opening);
         }
-        let name = self.for_name()?;
-        self.blanks();
-        let mut is_separated = self.reader.peek() == Some('\n');
-        self.newlines()?;
-        let words = if self.eat_reserved("in") {
-            let words = self.for_words()?;
+        let name = self.parse_for_loop_variable()?;
+        self.skip_blanks_and_comment();
+        let mut is_separated = self.reader.peek_char() == Some('\n');
+        self.skip_blank_lines_and_read_here_documents()?;
+        let words = if self.consume_reserved_word_if_next("in") {
+            let words = self.parse_for_loop_words()?;
             is_separated = true;
             Some(words)
         } else {
-            if !is_separated && self.reader.eat(";") {
+            if !is_separated && self.reader.consume_if_next(";") {
                 is_separated = true;
             }
             None
         };
-        self.newlines()?;
-        let body = self.loop_body(opening, is_separated)?;
+        self.skip_blank_lines_and_read_here_documents()?;
+        let body = self.parse_for_loop_body(opening, is_separated)?;
         Ok(CommandKind::For { name, words, body })
     }
 
     /// Parses the variable name of a `for` loop. Bash parses any word here, and rejects an invalid name only at run
     /// time.
-    fn for_name(&mut self) -> Result<String> {
-        if self.reader.peek().is_none_or(super::name::ends_word) {
-            return Err(self.unexpected());
+    fn parse_for_loop_variable(&mut self) -> Result<String> {
+        if self.reader.peek_char().is_none_or(super::name::is_word_delimiter) {
+            return Err(self.unexpected_token_error());
         }
-        let word = self.word()?;
-        match word.bare() {
+        let word = self.parse_word()?;
+        match word.as_unquoted_literal() {
             Some(name) if is_variable_name(name) => Ok(name.to_owned()),
-            _ => Err(self.unread("`for` without the name of a variable")),
+            _ => Err(self.unsupported_syntax_error("`for` without the name of a variable")),
         }
     }
 
     /// Parses the words after `for NAME in`, up to the `;` or line break that ends them.
-    fn for_words(&mut self) -> Result<Vec<Word>> {
+    fn parse_for_loop_words(&mut self) -> Result<Vec<ShellWord>> {
         let mut words = Vec::new();
         loop {
-            self.blanks();
-            match self.reader.peek() {
+            self.skip_blanks_and_comment();
+            match self.reader.peek_char() {
                 Some('\n') => return Ok(words),
-                Some(';') if !matches!(self.reader.look(1), Some(';' | '&')) => {
-                    self.reader.eat(";");
+                Some(';') if !matches!(self.reader.peek_nth_char(1), Some(';' | '&')) => {
+                    self.reader.consume_if_next(";");
                     return Ok(words);
                 }
-                _ if self.is_at_word() => words.push(self.split_word()?),
-                _ => return Err(self.unexpected()),
+                _ if self.is_at_word() => words.push(self.parse_word_subject_to_splitting()?),
+                _ => return Err(self.unexpected_token_error()),
             }
         }
     }
 
     /// Parses bash's `for (( …; …; … ))`.
-    fn arithmetic_for(&mut self, opening: Opening) -> Result<CommandKind> {
-        self.bash_only();
-        self.reader.eat("((");
-        let init = self.arithmetic_part(opening, ";")?;
-        let condition = self.arithmetic_part(opening, ";")?;
-        let step = self.arithmetic_part(opening, "))")?;
-        self.blanks();
-        let _ = self.reader.peek() == Some(';') && self.reader.look(1) != Some(';') && self.reader.eat(";");
-        self.newlines()?;
-        let body = self.loop_body(opening, true)?;
+    fn parse_arithmetic_for_loop(&mut self, opening: OpeningToken) -> Result<CommandKind> {
+        self.mark_current_line_bash_only();
+        self.reader.consume_if_next("((");
+        let init = self.parse_arithmetic_for_clause(opening, ";")?;
+        let condition = self.parse_arithmetic_for_clause(opening, ";")?;
+        let step = self.parse_arithmetic_for_clause(opening, "))")?;
+        self.skip_blanks_and_comment();
+        let _ = self.reader.peek_char() == Some(';')
+            && self.reader.peek_nth_char(1) != Some(';')
+            && self.reader.consume_if_next(";");
+        self.skip_blank_lines_and_read_here_documents()?;
+        let body = self.parse_for_loop_body(opening, true)?;
         Ok(CommandKind::ArithmeticFor { init, condition, step, body })
     }
 
     /// Parses `do … done`, or bash's `{ … }`, which is allowed only after a `;` or a line break.
-    fn loop_body(&mut self, opening: Opening, follows_separator: bool) -> Result<List> {
-        if follows_separator && self.eat_reserved("{") {
-            self.bash_only();
-            return self.list_until("}", Opening { word: "{", ..opening });
+    fn parse_for_loop_body(&mut self, opening: OpeningToken, follows_separator: bool) -> Result<CommandList> {
+        if follows_separator && self.consume_reserved_word_if_next("{") {
+            self.mark_current_line_bash_only();
+            return self.parse_commands_until("}", OpeningToken { word: "{", ..opening });
         }
-        self.end(opening, "do")?;
-        self.list_until("done", opening)
+        self.expect_reserved_word(opening, "do")?;
+        self.parse_commands_until("done", opening)
     }
 }

@@ -34,40 +34,40 @@ mod tests;
 mod word;
 
 use super::dialect::Dialect;
-use super::syntax::{List, Word};
-use reader::Reader;
+use super::syntax::{CommandList, ShellWord};
+use reader::ScriptCursor;
 use std::collections::VecDeque;
 use std::fmt;
 use std::ops::Range;
 
 /// The length in bytes of the longest script that is parsed.
-const MAX_TEXT: usize = 256 * 1024;
+const MAX_SCRIPT_BYTES: usize = 256 * 1024;
 /// The nesting limit for commands, substitutions, quotes, parameters and the words in them.
 const MAX_DEPTH: usize = 64;
 /// The limit on bytes that are parsed more than once: here-documents, backquotes, and parentheses that could be
 /// arithmetic.
-const MAX_REREAD: usize = 4 * MAX_TEXT;
+const MAX_REREAD_BYTES: usize = 4 * MAX_SCRIPT_BYTES;
 /// The estimated bytes that a command, a word and a nested construct take in the syntax tree, without their characters.
-const COMMAND: usize = 320;
-const WORD: usize = 96;
-const CONSTRUCT: usize = 256;
+const COMMAND_NODE_BYTES: usize = 320;
+const WORD_NODE_BYTES: usize = 96;
+const NESTED_NODE_BYTES: usize = 256;
 
 /// The syntax tree of a script, up to the first syntax error.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Parsed {
+pub(crate) struct ParsedScript {
     /// The commands of all lines before the first syntax error.
-    pub(crate) list: List,
+    pub(crate) list: CommandList,
     /// The first line that bash, dash and busybox's ash do not all parse alike.
-    pub(crate) bash_only: Option<u32>,
+    pub(crate) first_bash_only_line: Option<u32>,
     /// The error at which parsing stopped; `None` if the whole script was parsed.
-    pub(crate) broken: Option<SyntaxError>,
+    pub(crate) syntax_error: Option<ShellSyntaxError>,
     /// The estimated memory of the syntax tree, in bytes.
-    pub(crate) size: usize,
+    pub(crate) tree_bytes: usize,
 }
 
 /// The reason why a script can't be parsed from some line on.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct SyntaxError {
+pub(crate) struct ShellSyntaxError {
     /// The line number, from 1.
     pub(crate) line: u32,
     /// The description of the error, without the line number.
@@ -76,35 +76,41 @@ pub(crate) struct SyntaxError {
     pub(crate) is_certain: bool,
 }
 
-impl fmt::Display for SyntaxError {
+impl fmt::Display for ShellSyntaxError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "line {}: {}", self.line, self.message)
     }
 }
 
-type Result<T> = std::result::Result<T, SyntaxError>;
+type Result<T> = std::result::Result<T, ShellSyntaxError>;
 
 /// Parses a script, and stops with an error once the syntax tree exceeds `max_tree_bytes`. The commands before an error
 /// are always returned. The time is linear in the length of the script.
-pub(crate) fn parse_within(max_tree_bytes: usize, script: &str, dialect: Dialect) -> Parsed {
-    let mut parsed = Parsed { list: List::new(), bash_only: None, broken: None, size: script.len() };
-    if script.len() > MAX_TEXT {
-        parsed.broken = Some(SyntaxError::unread(1, format!("longer than {} KiB", MAX_TEXT / 1024)));
+pub(crate) fn parse_with_memory_limit(max_tree_bytes: usize, script: &str, dialect: Dialect) -> ParsedScript {
+    let mut parsed = ParsedScript {
+        list: CommandList::new(),
+        first_bash_only_line: None,
+        syntax_error: None,
+        tree_bytes: script.len(),
+    };
+    if script.len() > MAX_SCRIPT_BYTES {
+        parsed.syntax_error =
+            Some(ShellSyntaxError::unsupported_syntax(1, format!("longer than {} KiB", MAX_SCRIPT_BYTES / 1024)));
         return parsed;
     }
     let mut parser = Parser::new(script, 1, dialect, 0);
-    parser.room = max_tree_bytes;
-    parser.size = script.len();
-    parsed.broken = loop {
-        match parser.line_of_commands() {
+    parser.max_tree_bytes = max_tree_bytes;
+    parser.tree_bytes = script.len();
+    parsed.syntax_error = loop {
+        match parser.parse_next_command_line() {
             Ok(Some(line)) => parsed.list.extend(line),
             Ok(None) => break None,
             Err(error) => break Some(error),
         }
     };
-    parsed.bash_only = parser.bash_only;
-    parsed.size = parser.size;
-    if let (Dialect::Posix, Some(_), Some(broken)) = (dialect, parsed.bash_only, &mut parsed.broken) {
+    parsed.first_bash_only_line = parser.bash_only;
+    parsed.tree_bytes = parser.tree_bytes;
+    if let (Dialect::Posix, Some(_), Some(broken)) = (dialect, parsed.first_bash_only_line, &mut parsed.syntax_error) {
         broken.is_certain = false;
     }
     parsed
@@ -112,15 +118,15 @@ pub(crate) fn parse_within(max_tree_bytes: usize, script: &str, dialect: Dialect
 
 /// Returns the byte range, up to the end of the last word, of each simple command whose words `is_wanted` accepts.
 /// Commands in substitutions and here-documents are omitted. Returns `None` if the script can't be parsed to its end.
-pub(crate) fn find_commands(
+pub(crate) fn find_command_ranges(
     script: &str,
     dialect: Dialect,
-    is_wanted: fn(&[Word]) -> bool,
+    is_wanted: fn(&[ShellWord]) -> bool,
 ) -> Option<Vec<Range<usize>>> {
     let mut parser = Parser::new(script, 1, dialect, 0);
     parser.is_wanted = Some(is_wanted);
-    while parser.line_of_commands().ok()?.is_some() {}
-    let mut ranges = parser.wanted;
+    while parser.parse_next_command_line().ok()?.is_some() {}
+    let mut ranges = parser.wanted_ranges;
     // Parentheses that could be arithmetic are parsed twice, so a command may have been recorded twice.
     ranges.sort_by_key(|command| command.start);
     ranges.dedup();
@@ -129,38 +135,38 @@ pub(crate) fn find_commands(
 
 /// Parses a script without a memory limit.
 #[cfg(test)]
-fn parse(script: &str, dialect: Dialect) -> Parsed {
-    parse_within(usize::MAX, script, dialect)
+fn parse(script: &str, dialect: Dialect) -> ParsedScript {
+    parse_with_memory_limit(usize::MAX, script, dialect)
 }
 
-impl SyntaxError {
+impl ShellSyntaxError {
     /// Creates an error for syntax that a real shell is known to reject.
-    fn wrong(line: u32, message: impl Into<String>) -> Self {
+    fn invalid_syntax(line: u32, message: impl Into<String>) -> Self {
         Self { line, message: message.into(), is_certain: true }
     }
 
     /// Creates an error for syntax that this parser does not support, but that a real shell may accept.
-    fn unread(line: u32, message: impl Into<String>) -> Self {
+    fn unsupported_syntax(line: u32, message: impl Into<String>) -> Self {
         Self { line, message: message.into(), is_certain: false }
     }
 }
 
 /// The parser's position and state.
 struct Parser<'a> {
-    reader: Reader<'a>,
+    reader: ScriptCursor<'a>,
     dialect: Dialect,
     /// The number of nested constructs that are open.
     depth: usize,
     bash_only: Option<u32>,
     /// The here-documents whose bodies begin after the next line break.
-    pending: Vec<here::Pending>,
+    pending_here_documents: Vec<here::PendingHereDocument>,
     /// The parsed bodies of here-documents, in order, until they are attached to their commands.
-    here_texts: VecDeque<Word>,
+    here_texts: VecDeque<ShellWord>,
     /// The number of bytes that were parsed more than once.
     reread: usize,
     /// The estimated memory of the syntax tree so far, in bytes.
-    size: usize,
-    room: usize,
+    tree_bytes: usize,
+    max_tree_bytes: usize,
     /// True if an earlier line has `shopt -s extglob`.
     has_extended_patterns: bool,
     is_in_substitution: bool,
@@ -168,66 +174,67 @@ struct Parser<'a> {
     /// incorrectly.
     loses_backslashes: bool,
     /// The predicate that selects the commands for [`find_command_ranges`].
-    is_wanted: Option<fn(&[Word]) -> bool>,
-    wanted: Vec<Range<usize>>,
+    is_wanted: Option<fn(&[ShellWord]) -> bool>,
+    wanted_ranges: Vec<Range<usize>>,
 }
 
 impl<'a> Parser<'a> {
     fn new(text: &'a str, first_line: u32, dialect: Dialect, depth: usize) -> Self {
         Self {
-            reader: Reader::new(text, first_line),
+            reader: ScriptCursor::new(text, first_line),
             dialect,
             depth,
             bash_only: None,
-            pending: Vec::new(),
+            pending_here_documents: Vec::new(),
             here_texts: VecDeque::new(),
             reread: 0,
-            size: 0,
-            room: usize::MAX,
+            tree_bytes: 0,
+            max_tree_bytes: usize::MAX,
             has_extended_patterns: false,
             is_in_substitution: false,
             loses_backslashes: false,
             is_wanted: None,
-            wanted: Vec::new(),
+            wanted_ranges: Vec::new(),
         }
     }
 
     /// Parses an embedded text, such as the body of a here-document, with a new parser. Errors in the text are not
     /// certain to end the script: bash parses the text only when it runs the command, and continues after an error.
-    fn read_apart<T>(
+    fn parse_embedded_text<T>(
         &mut self,
         text: &str,
         first_line: u32,
         parse_inner: impl FnOnce(&mut Parser<'_>) -> Result<T>,
     ) -> Result<T> {
-        self.reread(text.len())?;
+        self.count_reread_bytes(text.len())?;
         let mut inner_parser = Parser::new(text, first_line, self.dialect, self.depth);
         inner_parser.has_extended_patterns = self.has_extended_patterns;
-        (inner_parser.reread, inner_parser.size, inner_parser.room) = (self.reread, self.size, self.room);
-        let result = inner_parser.nested(parse_inner);
-        (self.reread, self.size) = (inner_parser.reread, inner_parser.size);
+        (inner_parser.reread, inner_parser.tree_bytes, inner_parser.max_tree_bytes) =
+            (self.reread, self.tree_bytes, self.max_tree_bytes);
+        let result = inner_parser.parse_with_depth_limit(parse_inner);
+        (self.reread, self.tree_bytes) = (inner_parser.reread, inner_parser.tree_bytes);
         if let Some(line) = inner_parser.bash_only {
-            self.mark_bash_only(line);
+            self.mark_line_bash_only(line);
         }
-        result.map_err(|error| SyntaxError { is_certain: false, ..error })
+        result.map_err(|error| ShellSyntaxError { is_certain: false, ..error })
     }
 
     /// Counts bytes that are parsed again, and fails above the limit. Without a limit, nested texts could take
     /// unbounded time.
-    fn reread(&mut self, bytes: usize) -> Result<()> {
+    fn count_reread_bytes(&mut self, bytes: usize) -> Result<()> {
         self.reread += bytes;
-        if self.reread > MAX_REREAD {
-            return Err(self.unread("holds too many texts inside texts"));
+        if self.reread > MAX_REREAD_BYTES {
+            return Err(self.unsupported_syntax_error("holds too many texts inside texts"));
         }
         Ok(())
     }
 
     /// Runs `parse_inner` one nesting level deeper. Fails if the depth limit or the memory limit is exceeded.
-    fn nested<T>(&mut self, parse_inner: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    fn parse_with_depth_limit<T>(&mut self, parse_inner: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.depth >= MAX_DEPTH {
-            return Err(self.unread(format!("nested deeper than {MAX_DEPTH}")));
+            return Err(self.unsupported_syntax_error(format!("nested deeper than {MAX_DEPTH}")));
         }
-        self.grow(CONSTRUCT)?;
+        self.count_tree_bytes(NESTED_NODE_BYTES)?;
         self.depth += 1;
         let result = parse_inner(self);
         self.depth -= 1;
@@ -235,38 +242,42 @@ impl<'a> Parser<'a> {
     }
 
     /// Adds `bytes` to the estimated memory of the syntax tree, and fails above the limit.
-    fn grow(&mut self, bytes: usize) -> Result<()> {
-        self.size += bytes;
-        if self.size > self.room { Err(self.unread("longer than what is read")) } else { Ok(()) }
+    fn count_tree_bytes(&mut self, bytes: usize) -> Result<()> {
+        self.tree_bytes += bytes;
+        if self.tree_bytes > self.max_tree_bytes {
+            Err(self.unsupported_syntax_error("longer than what is read"))
+        } else {
+            Ok(())
+        }
     }
 
     /// Records that bash, dash and busybox do not all parse the current line alike.
-    fn bash_only(&mut self) {
-        let line = self.reader.line();
-        self.mark_bash_only(line);
+    fn mark_current_line_bash_only(&mut self) {
+        let line = self.reader.line_number();
+        self.mark_line_bash_only(line);
     }
 
-    fn mark_bash_only(&mut self, line: u32) {
+    fn mark_line_bash_only(&mut self, line: u32) {
         self.bash_only = Some(self.bash_only.map_or(line, |first| first.min(line)));
     }
 
     /// Records a construct on which the shells differ, and for which this parser does not implement bash's behaviour.
     /// Returns an error if the script is run by bash.
-    fn differs(&mut self, message: &str) -> Result<()> {
-        self.bash_only();
+    fn mark_bash_only_and_fail_if_bash(&mut self, message: &str) -> Result<()> {
+        self.mark_current_line_bash_only();
         match self.dialect {
             Dialect::Posix => Ok(()),
-            Dialect::Bash => Err(self.unread(message)),
+            Dialect::Bash => Err(self.unsupported_syntax_error(message)),
         }
     }
 
     /// Returns an error at the current line for syntax that a real shell rejects.
-    fn wrong(&self, message: impl Into<String>) -> SyntaxError {
-        SyntaxError::wrong(self.reader.line(), message)
+    fn invalid_syntax_error(&self, message: impl Into<String>) -> ShellSyntaxError {
+        ShellSyntaxError::invalid_syntax(self.reader.line_number(), message)
     }
 
     /// Returns an error at the current line for syntax that this parser does not support.
-    fn unread(&self, message: impl Into<String>) -> SyntaxError {
-        SyntaxError::unread(self.reader.line(), message)
+    fn unsupported_syntax_error(&self, message: impl Into<String>) -> ShellSyntaxError {
+        ShellSyntaxError::unsupported_syntax(self.reader.line_number(), message)
     }
 }

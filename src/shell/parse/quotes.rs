@@ -1,13 +1,13 @@
 //! Parses the pieces of a shell word: quoted strings, backslash escapes and unquoted text.
 
-use super::name::is_of_name;
-use super::parts::push_quoted;
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::Part;
+use super::name::is_variable_name_char;
+use super::parts::push_quoted_char;
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::WordPart;
 
 /// The syntactic context that decides how quotes and backslashes are parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Quoting {
+pub(super) enum QuotingContext {
     /// Outside of quotes.
     Bare,
     /// In the pattern of `"${NAME#pattern}"`, where quoting starts afresh despite the outer double quotes.
@@ -28,14 +28,14 @@ pub(super) enum Quoting {
     Arithmetic,
 }
 
-impl Quoting {
+impl QuotingContext {
     /// Returns true if glob patterns and single quotes have their special meaning, as they do outside quotes.
-    pub(super) fn is_bare(self) -> bool {
+    pub(super) fn acts_as_unquoted(self) -> bool {
         matches!(self, Self::Bare | Self::Pattern | Self::HerePattern)
     }
 
     /// Returns the quoting context for the `word` of a `${NAME-word}` that appears in this context.
-    pub(super) fn of_word(self) -> Self {
+    pub(super) fn for_parameter_word(self) -> Self {
         match self {
             Self::Bare | Self::Pattern | Self::HerePattern => self,
             Self::Double | Self::DoubleWord | Self::Inner | Self::Arithmetic => Self::DoubleWord,
@@ -44,7 +44,7 @@ impl Quoting {
     }
 
     /// Returns the quoting context for the pattern of a `${NAME#pattern}` that appears in this context.
-    pub(super) fn of_pattern(self) -> Self {
+    pub(super) fn for_parameter_pattern(self) -> Self {
         match self {
             Self::Bare => Self::Bare,
             Self::Here | Self::HereWord | Self::HerePattern => Self::HerePattern,
@@ -53,7 +53,7 @@ impl Quoting {
     }
 
     /// Returns the quoting context inside double quotes that open in this context.
-    fn of_double_quotes(self) -> Self {
+    fn inside_double_quotes(self) -> Self {
         match self {
             Self::DoubleWord | Self::HereWord => Self::Inner,
             _ => Self::Double,
@@ -61,10 +61,10 @@ impl Quoting {
     }
 
     /// Returns true if a backslash before `character` makes it literal, and is itself removed.
-    fn escapes(self, character: char) -> bool {
+    fn can_backslash_escape(self, character: char) -> bool {
         match character {
             '$' | '`' | '\\' => true,
-            _ if self.is_bare() => true,
+            _ if self.acts_as_unquoted() => true,
             '"' => self != Self::Here,
             '}' => matches!(self, Self::DoubleWord | Self::HereWord | Self::Inner),
             _ => false,
@@ -75,98 +75,98 @@ impl Quoting {
 impl Parser<'_> {
     /// Parses the next piece of a word: a quoted string, an expansion, a run of letters and digits, or one other
     /// character. The caller must have checked that the next character does not end the enclosing construct.
-    pub(super) fn piece(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
-        let Some(next) = self.reader.peek() else {
+    pub(super) fn parse_word_piece(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
+        let Some(next) = self.reader.peek_char() else {
             return Ok(());
         };
         match next {
-            '\\' => self.backslash(quoting, parts),
-            '\'' if quoting.is_bare() => self.single_quotes(parts),
-            '"' if quoting != Quoting::Here => {
-                if quoting == Quoting::Arithmetic {
-                    self.bash_only();
+            '\\' => self.parse_backslash_escape(quoting, parts),
+            '\'' if quoting.acts_as_unquoted() => self.parse_single_quoted_string(parts),
+            '"' if quoting != QuotingContext::Here => {
+                if quoting == QuotingContext::Arithmetic {
+                    self.mark_current_line_bash_only();
                 }
-                let quoted = self.double_quotes(quoting)?;
-                parts.push(Part::DoubleQuoted(quoted));
+                let quoted = self.parse_double_quoted_string(quoting)?;
+                parts.push(WordPart::DoubleQuoted(quoted));
                 Ok(())
             }
-            '$' => self.dollar(quoting, parts),
-            '`' => self.backquotes(quoting, parts),
-            _ if is_of_name(next) => {
-                push_text(quoting, parts, self.reader.take_ascii(is_of_name));
+            '$' => self.parse_dollar_expansion(quoting, parts),
+            '`' => self.parse_backquote_substitution(quoting, parts),
+            _ if is_variable_name_char(next) => {
+                push_literal_text(quoting, parts, self.reader.take_ascii_while(is_variable_name_char));
                 Ok(())
             }
             _ => {
-                self.reader.next();
-                push(quoting, parts, next);
+                self.reader.next_char();
+                push_literal_char(quoting, parts, next);
                 Ok(())
             }
         }
     }
 
-    fn backslash(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
-        self.reader.next();
-        let Some(next) = self.reader.rest().chars().next() else {
-            self.differs("a backslash at the end of the script")?;
-            push_quoted(parts, '\\');
+    fn parse_backslash_escape(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
+        self.reader.next_char();
+        let Some(next) = self.reader.remaining_text().chars().next() else {
+            self.mark_bash_only_and_fail_if_bash("a backslash at the end of the script")?;
+            push_quoted_char(parts, '\\');
             return Ok(());
         };
-        if quoting.escapes(next) {
-            if self.loses_backslashes && quoting == Quoting::Bare && !next.is_alphanumeric() {
-                return Err(self.unread("a backslash outside of quotes in an array inside `$(…)`"));
+        if quoting.can_backslash_escape(next) {
+            if self.loses_backslashes && quoting == QuotingContext::Bare && !next.is_alphanumeric() {
+                return Err(self.unsupported_syntax_error("a backslash outside of quotes in an array inside `$(…)`"));
             }
-            self.reader.next_raw();
-            push_quoted(parts, next);
+            self.reader.next_raw_char();
+            push_quoted_char(parts, next);
             return Ok(());
         }
-        if quoting == Quoting::Inner {
-            self.differs("a backslash before a plain character in quotes inside quotes")?;
+        if quoting == QuotingContext::Inner {
+            self.mark_bash_only_and_fail_if_bash("a backslash before a plain character in quotes inside quotes")?;
         }
-        push_quoted(parts, '\\');
+        push_quoted_char(parts, '\\');
         Ok(())
     }
 
-    fn single_quotes(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        let line = self.reader.line();
-        self.reader.next();
-        let rest = self.reader.rest();
+    fn parse_single_quoted_string(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        let line = self.reader.line_number();
+        self.reader.next_char();
+        let rest = self.reader.remaining_text();
         let Some(length) = rest.find('\'') else {
-            return Err(SyntaxError::wrong(line, "`'` without a second one"));
+            return Err(ShellSyntaxError::invalid_syntax(line, "`'` without a second one"));
         };
-        self.reader.skip_raw(length + 1);
+        self.reader.skip_bytes(length + 1);
         let text = rest.get(..length).unwrap_or_default();
-        super::parts::push(parts, Part::Quoted(text.to_owned()));
+        super::parts::push_merging_literals(parts, WordPart::Quoted(text.to_owned()));
         Ok(())
     }
 
     /// Parses `"…"`, starting at the opening quote.
-    pub(super) fn double_quotes(&mut self, quoting: Quoting) -> Result<Vec<Part>> {
-        let line = self.reader.line();
-        self.reader.next();
-        self.nested(|parser| {
+    pub(super) fn parse_double_quoted_string(&mut self, quoting: QuotingContext) -> Result<Vec<WordPart>> {
+        let line = self.reader.line_number();
+        self.reader.next_char();
+        self.parse_with_depth_limit(|parser| {
             let mut parts = Vec::new();
             loop {
-                match parser.reader.peek() {
-                    None => return Err(SyntaxError::wrong(line, "`\"` without a second one")),
+                match parser.reader.peek_char() {
+                    None => return Err(ShellSyntaxError::invalid_syntax(line, "`\"` without a second one")),
                     Some('"') => break,
-                    Some(_) => parser.piece(quoting.of_double_quotes(), &mut parts)?,
+                    Some(_) => parser.parse_word_piece(quoting.inside_double_quotes(), &mut parts)?,
                 }
             }
-            parser.reader.next();
+            parser.reader.next_char();
             Ok(parts)
         })
     }
 }
 
 /// Appends a literal character to `parts`, as unquoted or quoted text according to `quoting`.
-pub(super) fn push(quoting: Quoting, parts: &mut Vec<Part>, character: char) {
-    push_text(quoting, parts, character.encode_utf8(&mut [0; 4]));
+pub(super) fn push_literal_char(quoting: QuotingContext, parts: &mut Vec<WordPart>, character: char) {
+    push_literal_text(quoting, parts, character.encode_utf8(&mut [0; 4]));
 }
 
-fn push_text(quoting: Quoting, parts: &mut Vec<Part>, literal: &str) {
-    match (parts.last_mut(), quoting.is_bare()) {
-        (Some(Part::Bare(text)), true) | (Some(Part::Quoted(text)), false) => text.push_str(literal),
-        (_, true) => parts.push(Part::Bare(literal.to_owned())),
-        (_, false) => parts.push(Part::Quoted(literal.to_owned())),
+fn push_literal_text(quoting: QuotingContext, parts: &mut Vec<WordPart>, literal: &str) {
+    match (parts.last_mut(), quoting.acts_as_unquoted()) {
+        (Some(WordPart::Bare(text)), true) | (Some(WordPart::Quoted(text)), false) => text.push_str(literal),
+        (_, true) => parts.push(WordPart::Bare(literal.to_owned())),
+        (_, false) => parts.push(WordPart::Quoted(literal.to_owned())),
     }
 }

@@ -1,132 +1,133 @@
 //! A cursor over the text of a script. The cursor skips line continuations (a backslash before a line break).
 
 /// A cursor over the text of a script, which skips line continuations.
-pub(super) struct Reader<'a> {
+pub(super) struct ScriptCursor<'a> {
     text: &'a str,
     /// The byte offset of the cursor.
-    at: usize,
+    offset: usize,
     /// The byte offsets of the line breaks.
-    breaks: Vec<usize>,
+    line_break_offsets: Vec<usize>,
     first_line: u32,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ScriptCursor<'a> {
     pub(super) fn new(text: &'a str, first_line: u32) -> Self {
         let breaks = text.match_indices('\n').map(|(at, _)| at).collect();
-        Self { text, at: 0, line_break_offsets: breaks, first_line }
+        Self { text, offset: 0, line_break_offsets: breaks, first_line }
     }
 
     /// Returns the byte offset of the cursor.
-    pub(super) fn at(&self) -> usize {
-        self.at
+    pub(super) fn offset(&self) -> usize {
+        self.offset
     }
 
     /// Moves the cursor back to an earlier byte offset.
-    pub(super) fn go_back(&mut self, offset: usize) {
-        self.at = offset;
+    pub(super) fn rewind_to(&mut self, offset: usize) {
+        self.offset = offset;
     }
 
     /// Returns the number of the line that the cursor is on.
-    pub(super) fn line(&self) -> u32 {
-        let before = self.breaks.partition_point(|at| *at < self.at);
+    pub(super) fn line_number(&self) -> u32 {
+        let before = self.line_break_offsets.partition_point(|at| *at < self.offset);
         self.first_line.saturating_add(u32::try_from(before).unwrap_or(u32::MAX))
     }
 
     /// Returns the text after the cursor, including line continuations.
-    pub(super) fn rest(&self) -> &'a str {
-        self.text.get(self.at..).unwrap_or_default()
+    pub(super) fn remaining_text(&self) -> &'a str {
+        self.text.get(self.offset..).unwrap_or_default()
     }
 
     /// Returns the text from the byte offset `start` up to the cursor.
-    pub(super) fn since(&self, start: usize) -> &'a str {
-        self.text.get(start..self.at).unwrap_or_default()
+    pub(super) fn text_since(&self, start: usize) -> &'a str {
+        self.text.get(start..self.offset).unwrap_or_default()
     }
 
     /// Consumes the next character, even if it is the backslash of a line continuation.
-    pub(super) fn next_raw(&mut self) -> Option<char> {
-        let next = self.rest().chars().next()?;
-        self.at += next.len_utf8();
+    pub(super) fn next_raw_char(&mut self) -> Option<char> {
+        let next = self.remaining_text().chars().next()?;
+        self.offset += next.len_utf8();
         Some(next)
     }
 
     /// Advances the cursor by `byte_count`, which must end on a character boundary.
-    pub(super) fn skip_raw(&mut self, byte_count: usize) {
-        self.at = self.text.len().min(self.at + byte_count);
+    pub(super) fn skip_bytes(&mut self, byte_count: usize) {
+        self.offset = self.text.len().min(self.offset + byte_count);
     }
 
     /// Skips line continuations, and returns the next character without consuming it.
-    pub(super) fn peek(&mut self) -> Option<char> {
+    pub(super) fn peek_char(&mut self) -> Option<char> {
         let bytes = self.text.as_bytes();
-        while bytes.get(self.at) == Some(&b'\\') && bytes.get(self.at + 1) == Some(&b'\n') {
-            self.at += 2;
+        while bytes.get(self.offset) == Some(&b'\\') && bytes.get(self.offset + 1) == Some(&b'\n') {
+            self.offset += 2;
         }
         // This fast path avoids UTF-8 decoding, because nearly all scripts are ASCII.
-        match bytes.get(self.at) {
+        match bytes.get(self.offset) {
             Some(byte) if byte.is_ascii() => Some(char::from(*byte)),
-            _ => self.rest().chars().next(),
+            _ => self.remaining_text().chars().next(),
         }
     }
 
     /// Skips line continuations, and consumes the next character.
-    pub(super) fn next(&mut self) -> Option<char> {
-        let next = self.peek()?;
-        self.at += next.len_utf8();
+    pub(super) fn next_char(&mut self) -> Option<char> {
+        let next = self.peek_char()?;
+        self.offset += next.len_utf8();
         Some(next)
     }
 
     /// Consumes and returns the ASCII characters that `is_wanted` accepts. Stops at a backslash, which may continue the
     /// line.
-    pub(super) fn take_ascii(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
-        let start = self.at;
-        let bytes = self.rest().bytes();
-        self.at += bytes.take_while(|byte| byte.is_ascii() && *byte != b'\\' && is_wanted(char::from(*byte))).count();
-        self.since(start)
+    pub(super) fn take_ascii_while(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
+        let start = self.offset;
+        let bytes = self.remaining_text().bytes();
+        self.offset +=
+            bytes.take_while(|byte| byte.is_ascii() && *byte != b'\\' && is_wanted(char::from(*byte))).count();
+        self.text_since(start)
     }
 
     /// Returns an iterator over the characters after the cursor, without line continuations.
-    pub(super) fn ahead(&self) -> Ahead<'a> {
-        Ahead { rest: self.rest() }
+    pub(super) fn lookahead(&self) -> Lookahead<'a> {
+        Lookahead { rest: self.remaining_text() }
     }
 
     /// Returns the character `distance` characters after the cursor, without consuming it; 0 is the next character.
-    pub(super) fn look(&self, distance: usize) -> Option<char> {
-        self.ahead().nth(distance)
+    pub(super) fn peek_nth_char(&self, distance: usize) -> Option<char> {
+        self.lookahead().nth(distance)
     }
 
     /// Returns true if `text` comes next.
-    pub(super) fn is_at(&self, text: &str) -> bool {
-        let mut ahead = self.ahead();
+    pub(super) fn is_next(&self, text: &str) -> bool {
+        let mut ahead = self.lookahead();
         text.chars().all(|wanted| ahead.next() == Some(wanted))
     }
 
     /// Consumes `text` if it comes next, and returns true if it did.
-    pub(super) fn eat(&mut self, text: &str) -> bool {
-        let is_here = self.is_at(text);
+    pub(super) fn consume_if_next(&mut self, text: &str) -> bool {
+        let is_here = self.is_next(text);
         if is_here {
-            self.skip(text.chars().count());
+            self.skip_chars(text.chars().count());
         }
         is_here
     }
 
     /// Returns true if one of `characters` directly precedes the cursor.
-    pub(super) fn is_behind<const N: usize>(&self, characters: [char; N]) -> bool {
-        self.text.get(..self.at).is_some_and(|before| before.ends_with(characters))
+    pub(super) fn is_preceded_by<const N: usize>(&self, characters: [char; N]) -> bool {
+        self.text.get(..self.offset).is_some_and(|before| before.ends_with(characters))
     }
 
     /// Skips `count` characters, not counting line continuations.
-    pub(super) fn skip(&mut self, count: usize) {
+    pub(super) fn skip_chars(&mut self, count: usize) {
         for _ in 0..count {
-            self.next();
+            self.next_char();
         }
     }
 }
 
 /// An iterator over the remaining characters of a script, without line continuations.
-pub(super) struct Ahead<'a> {
+pub(super) struct Lookahead<'a> {
     rest: &'a str,
 }
 
-impl Iterator for Ahead<'_> {
+impl Iterator for Lookahead<'_> {
     type Item = char;
 
     fn next(&mut self) -> Option<char> {

@@ -1,14 +1,14 @@
 //! Parses shell redirections, such as `>file` and `2>&1`.
 
-use super::name::{begins_name, is_of_name};
+use super::name::{can_start_variable_name, is_variable_name_char};
 use super::{Parser, Result};
-use crate::shell::syntax::{Part, Redirect, RedirectKind, Word};
+use crate::shell::syntax::{Redirect, RedirectKind, ShellWord, WordPart};
 
 /// The text of a redirection operator, the constructor of its kind, and true if it redirects input.
-type Operator = (&'static str, fn(Word) -> RedirectKind, bool);
+type RedirectOperator = (&'static str, fn(ShellWord) -> RedirectKind, bool);
 
 /// The redirection operators. An operator comes before any shorter one that it starts with.
-const OPERATORS: [Operator; 7] = [
+const OPERATORS: [RedirectOperator; 7] = [
     ("<>", RedirectKind::ReadWrite, true),
     ("<&", RedirectKind::Duplicate, true),
     ("<", RedirectKind::Read, true),
@@ -20,7 +20,7 @@ const OPERATORS: [Operator; 7] = [
 
 /// The file descriptor that is written before a redirection operator, such as the `2` of `2>`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Before {
+enum DescriptorPrefix {
     Nothing,
     /// A number with this many digits.
     Digits(usize),
@@ -30,38 +30,38 @@ enum Before {
 
 impl Parser<'_> {
     /// Parses the next redirection; `None` if no redirection comes next.
-    pub(super) fn redirect(&mut self) -> Result<Option<Redirect>> {
-        if self.reader.is_at("<path:") {
-            return Err(self.unread("`<path:…>`, which argocd-vault-plugin fills in"));
+    pub(super) fn try_parse_redirect(&mut self) -> Result<Option<Redirect>> {
+        if self.reader.is_next("<path:") {
+            return Err(self.unsupported_syntax_error("`<path:…>`, which argocd-vault-plugin fills in"));
         }
-        if self.reader.is_at("&>") {
-            return self.redirect_both().map(Some);
+        if self.reader.is_next("&>") {
+            return self.parse_stdout_and_stderr_redirect().map(Some);
         }
-        let Some(prefix) = self.before_operator() else {
+        let Some(prefix) = self.peek_descriptor_prefix() else {
             return Ok(None);
         };
         let descriptor = match prefix {
-            Before::Nothing => None,
-            Before::Digits(count) => {
-                let digits: String = self.reader.ahead().take(count).collect();
+            DescriptorPrefix::Nothing => None,
+            DescriptorPrefix::Digits(count) => {
+                let digits: String = self.reader.lookahead().take(count).collect();
                 // Bash treats a number that is too large for a file descriptor as an ordinary word.
                 let Some(number) = digits.parse::<u32>().ok().filter(|number| i32::try_from(*number).is_ok()) else {
-                    self.bash_only();
+                    self.mark_current_line_bash_only();
                     return Ok(None);
                 };
                 if count > 1 {
-                    self.bash_only();
+                    self.mark_current_line_bash_only();
                 }
-                self.reader.skip(count);
+                self.reader.skip_chars(count);
                 Some(number)
             }
-            Before::Variable(count) => {
-                self.differs("a redirection that sets a variable")?;
-                self.reader.skip(count);
+            DescriptorPrefix::Variable(count) => {
+                self.mark_bash_only_and_fail_if_bash("a redirection that sets a variable")?;
+                self.reader.skip_chars(count);
                 None
             }
         };
-        let (kind, is_input) = self.redirect_kind(prefix)?;
+        let (kind, is_input) = self.parse_redirect_operator_and_target(prefix)?;
         let descriptor = match (&kind, descriptor) {
             (RedirectKind::Duplicate(_), None) => Some(u32::from(!is_input)),
             (_, descriptor) => descriptor,
@@ -71,28 +71,28 @@ impl Parser<'_> {
 
     /// Returns the descriptor prefix of the next redirection without consuming it; `None` if no redirection comes next.
     /// Bash's `<(` and `>(` are words, not redirections.
-    fn before_operator(&self) -> Option<Before> {
-        let mut ahead = self.reader.ahead();
+    fn peek_descriptor_prefix(&self) -> Option<DescriptorPrefix> {
+        let mut ahead = self.reader.lookahead();
         let mut count = 0;
         let mut next = ahead.next();
-        let mut prefix = Before::Nothing;
+        let mut prefix = DescriptorPrefix::Nothing;
         if next == Some('{') {
             count = 1;
             next = ahead.next();
-            let is_name = next.is_some_and(begins_name);
-            while next.is_some_and(is_of_name) {
+            let is_name = next.is_some_and(can_start_variable_name);
+            while next.is_some_and(is_variable_name_char) {
                 count += 1;
                 next = ahead.next();
             }
             if !is_name || next != Some('}') {
                 return None;
             }
-            prefix = Before::Variable(count + 1);
+            prefix = DescriptorPrefix::Variable(count + 1);
             next = ahead.next();
         } else {
             while next.is_some_and(|next| next.is_ascii_digit()) {
                 count += 1;
-                prefix = Before::Digits(count);
+                prefix = DescriptorPrefix::Digits(count);
                 next = ahead.next();
             }
         }
@@ -101,74 +101,78 @@ impl Parser<'_> {
     }
 
     /// Parses a redirection operator and its target. The flag is true if the operator redirects input.
-    fn redirect_kind(&mut self, prefix: Before) -> Result<(RedirectKind, bool)> {
-        if self.reader.is_at("<<<") {
-            self.bash_only();
-            self.reader.skip(3);
-            return Ok((RedirectKind::HereString(self.target()?), true));
+    fn parse_redirect_operator_and_target(&mut self, prefix: DescriptorPrefix) -> Result<(RedirectKind, bool)> {
+        if self.reader.is_next("<<<") {
+            self.mark_current_line_bash_only();
+            self.reader.skip_chars(3);
+            return Ok((RedirectKind::HereString(self.parse_redirect_target()?), true));
         }
-        if self.reader.eat("<<-") {
-            return Ok((self.here(true)?, true));
+        if self.reader.consume_if_next("<<-") {
+            return Ok((self.parse_here_document_start(true)?, true));
         }
-        if self.reader.eat("<<") {
-            return Ok((self.here(false)?, true));
+        if self.reader.consume_if_next("<<") {
+            return Ok((self.parse_here_document_start(false)?, true));
         }
         for (operator, kind, is_input) in OPERATORS {
-            if !self.reader.eat(operator) {
+            if !self.reader.consume_if_next(operator) {
                 continue;
             }
-            let word = if operator.ends_with('&') { self.copied()? } else { self.target()? };
-            if operator == ">&" && prefix == Before::Nothing && names_file(&word) {
-                self.bash_only();
+            let word = if operator.ends_with('&') {
+                self.parse_duplicated_descriptor()?
+            } else {
+                self.parse_redirect_target()?
+            };
+            if operator == ">&" && prefix == DescriptorPrefix::Nothing && is_certainly_file_name(&word) {
+                self.mark_current_line_bash_only();
                 return Ok((RedirectKind::WriteBoth(word), false));
             }
-            if operator.ends_with('&') && !is_plain_descriptor(&word) {
-                self.bash_only();
+            if operator.ends_with('&') && !is_portable_descriptor(&word) {
+                self.mark_current_line_bash_only();
             }
             return Ok((kind(word), is_input));
         }
-        Err(self.unexpected())
+        Err(self.unexpected_token_error())
     }
 
     /// Parses the word after `<&` or `>&`. In `2>&1>file`, every shell but bash treats the `1` as part of the next
     /// redirection.
-    fn copied(&mut self) -> Result<Word> {
-        self.blanks();
-        if matches!(self.before_operator(), Some(Before::Digits(_) | Before::Variable(_))) {
-            self.bash_only();
+    fn parse_duplicated_descriptor(&mut self) -> Result<ShellWord> {
+        self.skip_blanks_and_comment();
+        if matches!(self.peek_descriptor_prefix(), Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))) {
+            self.mark_current_line_bash_only();
         }
-        self.needed_word()
+        self.parse_required_word()
     }
 
     /// Parses bash's `&>` and `&>>`, which redirect both standard output and standard error.
-    fn redirect_both(&mut self) -> Result<Redirect> {
-        self.bash_only();
-        self.reader.eat("&>");
-        let kind = if self.reader.eat(">") {
-            RedirectKind::AppendBoth(self.target()?)
+    fn parse_stdout_and_stderr_redirect(&mut self) -> Result<Redirect> {
+        self.mark_current_line_bash_only();
+        self.reader.consume_if_next("&>");
+        let kind = if self.reader.consume_if_next(">") {
+            RedirectKind::AppendBoth(self.parse_redirect_target()?)
         } else {
-            RedirectKind::WriteBoth(self.target()?)
+            RedirectKind::WriteBoth(self.parse_redirect_target()?)
         };
         Ok(Redirect { descriptor: None, kind })
     }
 
     /// Parses the word after a redirection operator, such as a file name.
-    fn target(&mut self) -> Result<Word> {
-        self.blanks();
-        if matches!(self.before_operator(), Some(Before::Digits(_) | Before::Variable(_))) {
-            return Err(self.unexpected());
+    fn parse_redirect_target(&mut self) -> Result<ShellWord> {
+        self.skip_blanks_and_comment();
+        if matches!(self.peek_descriptor_prefix(), Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))) {
+            return Err(self.unexpected_token_error());
         }
-        let start = self.reader.at();
-        let word = self.needed_word()?;
-        self.check_fields(&word, start)?;
+        let start = self.reader.offset();
+        let word = self.parse_required_word()?;
+        self.check_word_splitting_is_portable(&word, start)?;
         Ok(word)
     }
 }
 
 /// Returns true if the word after `>&` is certainly a file name, and not a file descriptor.
-fn names_file(word: &Word) -> bool {
-    let has_expansions = word.parts.iter().any(|part| !matches!(part, Part::Bare(_) | Part::Quoted(_)));
-    let is_descriptor = word.bare().is_some_and(|text| {
+fn is_certainly_file_name(word: &ShellWord) -> bool {
+    let has_expansions = word.parts.iter().any(|part| !matches!(part, WordPart::Bare(_) | WordPart::Quoted(_)));
+    let is_descriptor = word.as_unquoted_literal().is_some_and(|text| {
         let number = text.strip_suffix('-').unwrap_or(text);
         text == "-" || !number.is_empty() && number.chars().all(|digit| digit.is_ascii_digit())
     });
@@ -176,9 +180,9 @@ fn names_file(word: &Word) -> bool {
 }
 
 /// Returns true if all shells parse `word` as the same file descriptor, or if the descriptor comes from an expansion.
-fn is_plain_descriptor(word: &Word) -> bool {
-    match word.bare() {
+fn is_portable_descriptor(word: &ShellWord) -> bool {
+    match word.as_unquoted_literal() {
         Some(text) => text == "-" || text.len() == 1 && text.starts_with(|digit: char| digit.is_ascii_digit()),
-        None => matches!(word.parts.as_slice(), [Part::Parameter(_) | Part::DoubleQuoted(_)]),
+        None => matches!(word.parts.as_slice(), [WordPart::Parameter(_) | WordPart::DoubleQuoted(_)]),
     }
 }

@@ -1,32 +1,34 @@
 //! Simple commands: assignments, words and redirections in any order.
 
-use super::name::{begins_name, is_of_name};
-use super::{Parser, Result, SyntaxError};
-use crate::shell::syntax::{Argument, AssignedValue, Assignment, Command, CommandKind, Part, Redirect, Word};
+use super::name::{can_start_variable_name, is_variable_name_char};
+use super::{Parser, Result, ShellSyntaxError};
+use crate::shell::syntax::{
+    AssignedValue, CommandKind, DeclareArgument, Redirect, ShellCommand, ShellWord, VariableAssignment, WordPart,
+};
 
 /// The commands whose arguments may be assignments.
-const DECLARING: [&str; 5] = ["declare", "export", "local", "readonly", "typeset"];
+const DECLARATION_BUILTINS: [&str; 5] = ["declare", "export", "local", "readonly", "typeset"];
 
 /// The parts of a simple command that have been parsed so far.
 #[derive(Default)]
-struct Simple {
-    assignments: Vec<Assignment>,
-    words: Vec<Word>,
+struct SimpleCommandParts {
+    assignments: Vec<VariableAssignment>,
+    words: Vec<ShellWord>,
     /// The arguments of a builtin that declares variables, such as `export`.
-    arguments: Vec<Argument>,
+    arguments: Vec<DeclareArgument>,
     redirects: Vec<Redirect>,
     /// True if a redirection follows the first word.
     is_redirected: bool,
 }
 
-impl Simple {
+impl SimpleCommandParts {
     /// Returns the command's name if it is a builtin that declares variables, such as `export`.
-    fn declaring(&self) -> Option<&str> {
-        self.words.first()?.bare().filter(|program| DECLARING.contains(program))
+    fn declaration_builtin_name(&self) -> Option<&str> {
+        self.words.first()?.as_unquoted_literal().filter(|program| DECLARATION_BUILTINS.contains(program))
     }
 
-    fn into_command(self, line: u32) -> Command {
-        let kind = match self.declaring() {
+    fn into_command(self, line: u32) -> ShellCommand {
+        let kind = match self.declaration_builtin_name() {
             Some(program) => CommandKind::Declare {
                 program: program.to_owned(),
                 assignments: self.assignments,
@@ -34,71 +36,73 @@ impl Simple {
             },
             None => CommandKind::Simple { assignments: self.assignments, words: self.words },
         };
-        Command { kind, redirects: self.redirects, line }
+        ShellCommand { kind, redirects: self.redirects, line }
     }
 }
 
 impl Parser<'_> {
-    pub(super) fn simple(&mut self, line: u32) -> Result<Command> {
-        self.grow(super::COMMAND)?;
-        let mut simple = Simple::default();
-        let mut range = self.reader.at()..self.reader.at();
+    pub(super) fn parse_simple_command(&mut self, line: u32) -> Result<ShellCommand> {
+        self.count_tree_bytes(super::COMMAND_NODE_BYTES)?;
+        let mut simple = SimpleCommandParts::default();
+        let mut range = self.reader.offset()..self.reader.offset();
         loop {
-            self.blanks();
-            if let Some(redirect) = self.redirect()? {
+            self.skip_blanks_and_comment();
+            if let Some(redirect) = self.try_parse_redirect()? {
                 simple.redirects.push(redirect);
                 simple.is_redirected = !simple.words.is_empty();
                 continue;
             }
             if self.is_at_word() {
-                self.word_of(&mut simple)?;
-                range.end = self.reader.at();
+                self.parse_next_word_into(&mut simple)?;
+                range.end = self.reader.offset();
                 continue;
             }
-            if self.reader.peek() == Some('(') {
+            if self.reader.peek_char() == Some('(') {
                 let is_first = simple.assignments.is_empty() && simple.redirects.is_empty();
                 let ([name], true) = (simple.words.as_slice(), is_first) else {
-                    return Err(self.unexpected_parenthesis());
+                    return Err(self.unexpected_parenthesis_error());
                 };
-                return self.nested(|parser| parser.function(name, line));
+                return self.parse_with_depth_limit(|parser| parser.parse_function_definition(name, line));
             }
             break;
         }
         if simple.words.is_empty() && simple.assignments.is_empty() && simple.redirects.is_empty() {
-            return Err(self.unexpected());
+            return Err(self.unexpected_token_error());
         }
-        self.mark_programs(&simple, line);
+        self.mark_if_builtin_is_bash_only(&simple, line);
         if !self.is_in_substitution && self.is_wanted.is_some_and(|is_wanted| is_wanted(&simple.words)) {
-            self.wanted.push(range);
+            self.wanted_ranges.push(range);
         }
         Ok(simple.into_command(line))
     }
 
     /// Parses the next word or assignment, and adds it to `command`.
-    fn word_of(&mut self, command: &mut Simple) -> Result<()> {
-        let is_declaring = command.declaring().is_some();
+    fn parse_next_word_into(&mut self, command: &mut SimpleCommandParts) -> Result<()> {
+        let is_declaring = command.declaration_builtin_name().is_some();
         if !command.words.is_empty() && !is_declaring {
-            command.words.push(self.split_word()?);
+            command.words.push(self.parse_word_subject_to_splitting()?);
             return Ok(());
         }
-        let start = self.reader.at();
-        let argument = self.argument()?;
+        let start = self.reader.offset();
+        let argument = self.parse_assignment_or_word()?;
         match argument {
-            Argument::Assignment(Assignment { value: AssignedValue::Array(_), .. }) if command.is_redirected => {
-                return Err(self.wrong("unexpected `(`"));
+            DeclareArgument::Assignment(VariableAssignment { value: AssignedValue::Array(_), .. })
+                if command.is_redirected =>
+            {
+                return Err(self.invalid_syntax_error("unexpected `(`"));
             }
-            Argument::Assignment(assignment) if is_declaring => {
-                let argument = self.declared(assignment);
-                if let Argument::Word(word) = &argument {
-                    self.check_fields(word, start)?;
+            DeclareArgument::Assignment(assignment) if is_declaring => {
+                let argument = self.convert_declared_assignment_to_argument(assignment);
+                if let DeclareArgument::Word(word) = &argument {
+                    self.check_word_splitting_is_portable(word, start)?;
                 }
                 command.arguments.push(argument);
             }
-            Argument::Assignment(assignment) => command.assignments.push(assignment),
-            Argument::Word(word) => {
-                self.check_fields(&word, start)?;
+            DeclareArgument::Assignment(assignment) => command.assignments.push(assignment),
+            DeclareArgument::Word(word) => {
+                self.check_word_splitting_is_portable(&word, start)?;
                 if is_declaring {
-                    command.arguments.push(Argument::Word(word));
+                    command.arguments.push(DeclareArgument::Word(word));
                 } else {
                     command.words.push(word);
                 }
@@ -109,98 +113,99 @@ impl Parser<'_> {
 
     /// Converts an assignment after a builtin such as `export` to an argument. An assignment with braces becomes a
     /// plain word, because bash expands the braces first.
-    fn declared(&mut self, assignment: Assignment) -> Argument {
+    fn convert_declared_assignment_to_argument(&mut self, assignment: VariableAssignment) -> DeclareArgument {
         match &assignment {
-            Assignment { name, index: None, is_append, value: AssignedValue::Word(value) }
-                if super::word::has_braces(value) =>
+            VariableAssignment { name, index: None, is_append, value: AssignedValue::Word(value) }
+                if super::word::may_have_brace_expansion(value) =>
             {
-                self.bash_only();
+                self.mark_current_line_bash_only();
                 let operator = if *is_append { "+=" } else { "=" };
-                let mut word = Word { parts: vec![Part::Bare(format!("{name}{operator}"))] };
+                let mut word = ShellWord { parts: vec![WordPart::Bare(format!("{name}{operator}"))] };
                 for part in &value.parts {
-                    super::parts::push(&mut word.parts, part.clone());
+                    super::parts::push_merging_literals(&mut word.parts, part.clone());
                 }
-                Argument::Word(word)
+                DeclareArgument::Word(word)
             }
-            _ => Argument::Assignment(assignment),
+            _ => DeclareArgument::Assignment(assignment),
         }
     }
 
     /// Marks the line as bash-only if it runs `declare` or `typeset`, which dash and busybox lack, or `alias` or
     /// `unalias`, which change how those shells parse later lines.
-    fn mark_programs(&mut self, command: &Simple, line: u32) {
-        let program = command.words.first().and_then(Word::bare);
+    fn mark_if_builtin_is_bash_only(&mut self, command: &SimpleCommandParts, line: u32) {
+        let program = command.words.first().and_then(ShellWord::as_unquoted_literal);
         if matches!(program, Some("alias" | "unalias" | "declare" | "typeset")) {
-            self.mark_bash_only(line);
+            self.mark_line_bash_only(line);
         }
     }
 
     /// Parses an assignment if one comes next, or else a word.
-    fn argument(&mut self) -> Result<Argument> {
-        let mut ahead = self.reader.ahead();
+    fn parse_assignment_or_word(&mut self) -> Result<DeclareArgument> {
+        let mut ahead = self.reader.lookahead();
         let mut length = 0;
         let after_name = loop {
             match ahead.next() {
-                Some(next) if length == 0 && !begins_name(next) => break None,
-                Some(next) if is_of_name(next) => length += 1,
+                Some(next) if length == 0 && !can_start_variable_name(next) => break None,
+                Some(next) if is_variable_name_char(next) => length += 1,
                 after_name => break after_name,
             }
         };
         match (after_name, ahead.next()) {
             (Some('='), _) | (Some('+'), Some('=')) => {
-                let name = self.name();
-                Ok(Argument::Assignment(self.assigned(name, None)?))
+                let name = self.parse_variable_name();
+                Ok(DeclareArgument::Assignment(self.parse_assignment_after_name(name, None)?))
             }
-            (Some('['), _) => self.indexed_argument(),
-            _ => Ok(Argument::Word(self.word()?)),
+            (Some('['), _) => self.parse_indexed_assignment_or_word(),
+            _ => Ok(DeclareArgument::Word(self.parse_word()?)),
         }
     }
 
     /// Parses bash's `NAME[index]=value`, or an ordinary word that begins with `NAME[`.
-    fn indexed_argument(&mut self) -> Result<Argument> {
-        let start = self.reader.at();
-        let name = self.name();
-        self.reader.eat("[");
-        let index = self.index()?;
-        if self.reader.peek() == Some('=') || self.reader.is_at("+=") {
-            self.bash_only();
-            return Ok(Argument::Assignment(self.assigned(name, Some(index))?));
+    fn parse_indexed_assignment_or_word(&mut self) -> Result<DeclareArgument> {
+        let start = self.reader.offset();
+        let name = self.parse_variable_name();
+        self.reader.consume_if_next("[");
+        let index = self.parse_array_index()?;
+        if self.reader.peek_char() == Some('=') || self.reader.is_next("+=") {
+            self.mark_current_line_bash_only();
+            return Ok(DeclareArgument::Assignment(self.parse_assignment_after_name(name, Some(index))?));
         }
-        if self.reader.since(start).contains(super::name::ends_word) {
-            self.differs("a word with blanks or operators in brackets")?;
+        if self.reader.text_since(start).contains(super::name::is_word_delimiter) {
+            self.mark_bash_only_and_fail_if_bash("a word with blanks or operators in brackets")?;
         }
-        Ok(Argument::Word(self.word_behind_brackets(&format!("{name}["), index)?))
+        Ok(DeclareArgument::Word(self.parse_word_after_brackets(&format!("{name}["), index)?))
     }
 
     /// Parses the `=` or `+=` and the value of an assignment whose name has been read.
-    fn assigned(&mut self, name: String, index: Option<Word>) -> Result<Assignment> {
-        let is_append = self.reader.is_at("+=");
+    fn parse_assignment_after_name(&mut self, name: String, index: Option<ShellWord>) -> Result<VariableAssignment> {
+        let is_append = self.reader.is_next("+=");
         if is_append {
-            self.bash_only();
+            self.mark_current_line_bash_only();
         }
-        self.reader.skip(if is_append { 2 } else { 1 });
-        let value = if self.reader.peek() == Some('(') {
-            self.bash_only();
+        self.reader.skip_chars(if is_append { 2 } else { 1 });
+        let value = if self.reader.peek_char() == Some('(') {
+            self.mark_current_line_bash_only();
             if index.is_some() {
-                return Err(self.unread("a list for one element of an array"));
+                return Err(self.unsupported_syntax_error("a list for one element of an array"));
             }
             let outer_loses_backslashes = std::mem::replace(&mut self.loses_backslashes, self.is_in_substitution);
-            let elements = self.nested(Self::array)?;
+            let elements = self.parse_with_depth_limit(Self::parse_array_literal)?;
             self.loses_backslashes = outer_loses_backslashes;
             AssignedValue::Array(elements)
         } else {
-            AssignedValue::Word(self.word()?)
+            AssignedValue::Word(self.parse_word()?)
         };
-        Ok(Assignment { name, index, is_append, value })
+        Ok(VariableAssignment { name, index, is_append, value })
     }
 
     /// Returns the error for an unexpected `(`. After `?`, `*`, `+`, `@` or `!` the error is not certain, because
     /// `extglob` may have been enabled outside the script.
-    pub(super) fn unexpected_parenthesis(&self) -> SyntaxError {
-        let is_pattern = self.reader.is_behind(['?', '*', '+', '@', '!']);
-        if is_pattern && self.reader.is_at("(") {
-            return self.unread("a pattern with parentheses and no `shopt -s extglob` on a line before");
+    pub(super) fn unexpected_parenthesis_error(&self) -> ShellSyntaxError {
+        let is_pattern = self.reader.is_preceded_by(['?', '*', '+', '@', '!']);
+        if is_pattern && self.reader.is_next("(") {
+            return self
+                .unsupported_syntax_error("a pattern with parentheses and no `shopt -s extglob` on a line before");
         }
-        self.unexpected()
+        self.unexpected_token_error()
     }
 }

@@ -1,144 +1,147 @@
 //! Parses shell words.
 
-use super::name::{ends_word, is_of_name};
-use super::parts::push_bare;
-use super::quotes::Quoting;
+use super::name::{is_variable_name_char, is_word_delimiter};
+use super::parts::push_unquoted_char;
+use super::quotes::QuotingContext;
 use super::{Parser, Result};
-use crate::shell::syntax::{Part, Word};
+use crate::shell::syntax::{ShellWord, WordPart};
 
 /// The extra syntax that a word may contain, depending on where the word appears.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Style {
+pub(super) enum WordSyntax {
     Plain,
     /// Extended glob patterns, such as `@(a|b)`.
-    Pattern,
+    ExtendedGlob,
     /// The parentheses and `|` of a regular expression.
-    Expression,
+    Regex,
 }
 
 impl Parser<'_> {
     /// Returns true if a word comes next in the input.
     pub(super) fn is_at_word(&mut self) -> bool {
-        self.reader.peek().is_some_and(|next| !ends_word(next)) || self.is_at_process()
+        self.reader.peek_char().is_some_and(|next| !is_word_delimiter(next)) || self.is_at_process_substitution()
     }
 
     /// Returns true if bash's process substitution, `<(` or `>(`, comes next in the input.
-    fn is_at_process(&self) -> bool {
-        self.reader.is_at("<(") || self.reader.is_at(">(")
+    fn is_at_process_substitution(&self) -> bool {
+        self.reader.is_next("<(") || self.reader.is_next(">(")
     }
 
     /// Parses the next word; the result is empty if no word comes next.
-    pub(super) fn word(&mut self) -> Result<Word> {
-        self.styled_word(Style::Plain)
+    pub(super) fn parse_word(&mut self) -> Result<ShellWord> {
+        self.parse_word_with_syntax(WordSyntax::Plain)
     }
 
     /// Parses the next word; returns a syntax error if no word comes next.
-    pub(super) fn needed_word(&mut self) -> Result<Word> {
-        if self.is_at_word() { self.word() } else { Err(self.unexpected()) }
+    pub(super) fn parse_required_word(&mut self) -> Result<ShellWord> {
+        if self.is_at_word() { self.parse_word() } else { Err(self.unexpected_token_error()) }
     }
 
     /// Parses a word that undergoes field splitting, such as a command's argument.
-    pub(super) fn split_word(&mut self) -> Result<Word> {
-        let start = self.reader.at();
-        let word = self.word()?;
-        self.check_fields(&word, start)?;
+    pub(super) fn parse_word_subject_to_splitting(&mut self) -> Result<ShellWord> {
+        let start = self.reader.offset();
+        let word = self.parse_word()?;
+        self.check_word_splitting_is_portable(&word, start)?;
         Ok(word)
     }
 
     /// Flags a word that bash splits into other fields than other shells do: bash expands braces, and does not split a
     /// word that contains a literal `$`.
-    pub(super) fn check_fields(&mut self, word: &Word, start_offset: usize) -> Result<()> {
-        if has_braces(word) {
-            self.bash_only();
-            if adds_letters(self.reader.since(start_offset)) {
-                self.differs("`$NAME` in a word with braces, to which bash may add letters")?;
+    pub(super) fn check_word_splitting_is_portable(&mut self, word: &ShellWord, start_offset: usize) -> Result<()> {
+        if may_have_brace_expansion(word) {
+            self.mark_current_line_bash_only();
+            if braces_may_extend_variable_name(self.reader.text_since(start_offset)) {
+                self.mark_bash_only_and_fail_if_bash("`$NAME` in a word with braces, to which bash may add letters")?;
             }
         }
-        let has_expansion = word.parts.iter().any(|part| matches!(part, Part::Parameter(_) | Part::Substitution(_)));
-        if has_expansion && word.parts.iter().any(|part| matches!(part, Part::Bare(text) if text.contains('$'))) {
-            self.differs("a plain dollar in a word with expansions, which bash does not split then")?;
+        let has_expansion =
+            word.parts.iter().any(|part| matches!(part, WordPart::Parameter(_) | WordPart::Substitution(_)));
+        if has_expansion && word.parts.iter().any(|part| matches!(part, WordPart::Bare(text) if text.contains('$'))) {
+            self.mark_bash_only_and_fail_if_bash(
+                "a plain dollar in a word with expansions, which bash does not split then",
+            )?;
         }
         Ok(())
     }
 
-    pub(super) fn styled_word(&mut self, syntax: Style) -> Result<Word> {
-        self.grow(super::WORD)?;
+    pub(super) fn parse_word_with_syntax(&mut self, syntax: WordSyntax) -> Result<ShellWord> {
+        self.count_tree_bytes(super::WORD_NODE_BYTES)?;
         // Most words are a single part.
         let mut parts = Vec::with_capacity(1);
-        self.rest_of_word(syntax, &mut parts)?;
-        Ok(Word { parts })
+        self.parse_rest_of_word(syntax, &mut parts)?;
+        Ok(ShellWord { parts })
     }
 
     /// Parses the rest of a word whose beginning, `prefix` (such as `NAME[`), `index` and `]`, has already been read.
-    pub(super) fn word_behind_brackets(&mut self, prefix: &str, index: Word) -> Result<Word> {
-        let mut parts = vec![Part::Bare(prefix.to_owned())];
+    pub(super) fn parse_word_after_brackets(&mut self, prefix: &str, index: ShellWord) -> Result<ShellWord> {
+        let mut parts = vec![WordPart::Bare(prefix.to_owned())];
         for part in index.parts {
-            super::parts::push(&mut parts, part);
+            super::parts::push_merging_literals(&mut parts, part);
         }
-        push_bare(&mut parts, ']');
-        self.rest_of_word(Style::Plain, &mut parts)?;
-        Ok(Word { parts })
+        push_unquoted_char(&mut parts, ']');
+        self.parse_rest_of_word(WordSyntax::Plain, &mut parts)?;
+        Ok(ShellWord { parts })
     }
 
-    fn rest_of_word(&mut self, syntax: Style, parts: &mut Vec<Part>) -> Result<()> {
-        let has_patterns = syntax == Style::Pattern || self.has_extended_patterns;
-        while let Some(next) = self.reader.peek() {
+    fn parse_rest_of_word(&mut self, syntax: WordSyntax, parts: &mut Vec<WordPart>) -> Result<()> {
+        let has_patterns = syntax == WordSyntax::ExtendedGlob || self.has_extended_patterns;
+        while let Some(next) = self.reader.peek_char() {
             match next {
-                '(' if syntax == Style::Expression => self.in_parentheses(parts)?,
-                '|' if syntax == Style::Expression => {
-                    push_bare(parts, next);
-                    self.reader.next();
+                '(' if syntax == WordSyntax::Regex => self.parse_parenthesized_pattern(parts)?,
+                '|' if syntax == WordSyntax::Regex => {
+                    push_unquoted_char(parts, next);
+                    self.reader.next_char();
                 }
-                '?' | '*' | '+' | '@' | '!' if has_patterns && self.reader.look(1) == Some('(') => {
-                    self.bash_only();
-                    push_bare(parts, next);
-                    self.reader.next();
-                    self.in_parentheses(parts)?;
+                '?' | '*' | '+' | '@' | '!' if has_patterns && self.reader.peek_nth_char(1) == Some('(') => {
+                    self.mark_current_line_bash_only();
+                    push_unquoted_char(parts, next);
+                    self.reader.next_char();
+                    self.parse_parenthesized_pattern(parts)?;
                 }
-                '<' | '>' if self.is_at_process() => self.process(parts)?,
-                next if ends_word(next) => break,
-                _ => self.piece(Quoting::Bare, parts)?,
+                '<' | '>' if self.is_at_process_substitution() => self.parse_process_substitution(parts)?,
+                next if is_word_delimiter(next) => break,
+                _ => self.parse_word_piece(QuotingContext::Bare, parts)?,
             }
         }
         Ok(())
     }
 
     /// Parses a parenthesized group of a glob pattern or regular expression, inside which no character ends the word.
-    fn in_parentheses(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        let line = self.reader.line();
-        self.nested(|parser| {
-            push_bare(parts, '(');
-            parser.reader.eat("(");
+    fn parse_parenthesized_pattern(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        let line = self.reader.line_number();
+        self.parse_with_depth_limit(|parser| {
+            push_unquoted_char(parts, '(');
+            parser.reader.consume_if_next("(");
             loop {
-                match parser.reader.peek() {
-                    None => return Err(super::SyntaxError::wrong(line, "`(` of a pattern without `)`")),
+                match parser.reader.peek_char() {
+                    None => return Err(super::ShellSyntaxError::invalid_syntax(line, "`(` of a pattern without `)`")),
                     Some(')') => break,
-                    Some('(') => parser.in_parentheses(parts)?,
-                    Some(_) => parser.piece(Quoting::Bare, parts)?,
+                    Some('(') => parser.parse_parenthesized_pattern(parts)?,
+                    Some(_) => parser.parse_word_piece(QuotingContext::Bare, parts)?,
                 }
             }
-            push_bare(parts, ')');
-            parser.reader.next();
+            push_unquoted_char(parts, ')');
+            parser.reader.next_char();
             Ok(())
         })
     }
 
     /// Parses bash's process substitution, `<(…)` or `>(…)`.
-    pub(super) fn process(&mut self, parts: &mut Vec<Part>) -> Result<()> {
-        self.bash_only();
-        self.reader.next();
-        let list = self.substituted_list()?;
-        parts.push(Part::Process(list));
+    pub(super) fn parse_process_substitution(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+        self.mark_current_line_bash_only();
+        self.reader.next_char();
+        let list = self.parse_substitution_body()?;
+        parts.push(WordPart::Process(list));
         Ok(())
     }
 }
 
 /// Returns true if bash may expand braces in `word` to several words. False positives are possible.
-pub(super) fn has_braces(word: &Word) -> bool {
+pub(super) fn may_have_brace_expansion(word: &ShellWord) -> bool {
     let mut is_open = false;
     let mut is_list = false;
     for part in &word.parts {
-        let Part::Bare(text) = part else {
+        let WordPart::Bare(text) = part else {
             continue;
         };
         let mut before = None;
@@ -158,10 +161,10 @@ pub(super) fn has_braces(word: &Word) -> bool {
 
 /// Returns true if brace expansion may append characters to a `$NAME`. Bash expands braces first, so `$x{a,b}` becomes
 /// `$xa $xb`.
-fn adds_letters(word_source: &str) -> bool {
-    let has_name_after_brace = word_source.split('}').skip(1).any(|rest| rest.starts_with(is_of_name));
+fn braces_may_extend_variable_name(word_source: &str) -> bool {
+    let has_name_after_brace = word_source.split('}').skip(1).any(|rest| rest.starts_with(is_variable_name_char));
     word_source.split('$').skip(1).any(|rest| {
-        let after_name = rest.trim_start_matches(is_of_name);
+        let after_name = rest.trim_start_matches(is_variable_name_char);
         let has_name = after_name.len() < rest.len();
         has_name && (after_name.starts_with('{') || has_name_after_brace && after_name.starts_with([',', '}']))
     })

@@ -2,62 +2,62 @@
 
 use std::sync::Arc;
 
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// An element of an array, or several adjacent ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Element {
-    One(Text),
+pub(crate) enum ArrayElement {
+    Certain(PartialText),
     /// Elements that one branch of a script adds, so that either all or none of them exist.
-    Maybe(Arc<[Text]>),
+    Optional(Arc<[PartialText]>),
 }
 
 /// Returns the values of the elements; `None` if any element is optional.
-pub(super) fn certain(array: &[Element]) -> Option<Vec<Text>> {
-    let leading = leading(array);
+pub(super) fn list_elements_if_all_certain(array: &[ArrayElement]) -> Option<Vec<PartialText>> {
+    let leading = list_leading_certain_elements(array);
     (leading.len() == array.len()).then_some(leading)
 }
 
 /// Returns the values of the elements before the first optional element.
-pub(super) fn leading(array: &[Element]) -> Vec<Text> {
+pub(super) fn list_leading_certain_elements(array: &[ArrayElement]) -> Vec<PartialText> {
     let mut leading = Vec::new();
     for element in array {
-        let Element::One(text) = element else { break };
+        let ArrayElement::Certain(text) = element else { break };
         leading.push(text.clone());
     }
     leading
 }
 
 /// Joins the arrays of two branches. The common prefix and suffix stay, and the elements between them become optional.
-pub(super) fn join(first: &[Element], second: &[Element]) -> Vec<Element> {
+pub(super) fn join_branch_arrays(first: &[ArrayElement], second: &[ArrayElement]) -> Vec<ArrayElement> {
     let start = first.iter().zip(second).take_while(|(first, second)| first == second).count();
     let (first_rest, second_rest) = (first.get(start..).unwrap_or_default(), second.get(start..).unwrap_or_default());
     let end =
         first_rest.iter().rev().zip(second_rest.iter().rev()).take_while(|(first, second)| first == second).count();
     let mut joined = first.get(..start).unwrap_or_default().to_vec();
     for rest in [first_rest, second_rest] {
-        add_maybe(&mut joined, rest.get(..rest.len() - end).unwrap_or_default());
+        append_as_optional(&mut joined, rest.get(..rest.len() - end).unwrap_or_default());
     }
     joined.extend_from_slice(first_rest.get(first_rest.len() - end..).unwrap_or_default());
     joined
 }
 
 /// Appends `elements` to `joined` as optional elements.
-fn add_maybe(joined: &mut Vec<Element>, elements: &[Element]) {
+fn append_as_optional(joined: &mut Vec<ArrayElement>, elements: &[ArrayElement]) {
     let mut group = Vec::new();
     for element in elements {
         match element {
-            Element::One(text) => group.push(text.clone()),
-            Element::Maybe(texts) => {
+            ArrayElement::Certain(text) => group.push(text.clone()),
+            ArrayElement::Optional(texts) => {
                 if !group.is_empty() {
-                    joined.push(Element::Maybe(std::mem::take(&mut group).into()));
+                    joined.push(ArrayElement::Optional(std::mem::take(&mut group).into()));
                 }
-                joined.push(Element::Maybe(Arc::clone(texts)));
+                joined.push(ArrayElement::Optional(Arc::clone(texts)));
             }
         }
     }
     if !group.is_empty() {
-        joined.push(Element::Maybe(group.into()));
+        joined.push(ArrayElement::Optional(group.into()));
     }
 }
 
@@ -67,10 +67,16 @@ mod tests {
 
     #[test]
     fn elements_added_by_one_branch_are_optional() {
-        let element = |text: &str| Element::One(Text::from(text));
-        let joined = join(&[element("--port"), element("1"), element("--tls")], &[element("--port"), element("1")]);
-        assert_eq!(joined, [element("--port"), element("1"), Element::Maybe([Text::from("--tls")].into())]);
-        assert_eq!(leading(&joined).len(), 2);
-        assert_eq!(certain(&joined), None);
+        let element = |text: &str| ArrayElement::Certain(PartialText::from(text));
+        let joined = join_branch_arrays(
+            &[element("--port"), element("1"), element("--tls")],
+            &[element("--port"), element("1")],
+        );
+        assert_eq!(
+            joined,
+            [element("--port"), element("1"), ArrayElement::Optional([PartialText::from("--tls")].into())]
+        );
+        assert_eq!(list_leading_certain_elements(&joined).len(), 2);
+        assert_eq!(list_elements_if_all_certain(&joined), None);
     }
 }

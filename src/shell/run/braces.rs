@@ -1,70 +1,70 @@
 //! The operations of `${…}` on a single value, such as defaults, substrings and pattern replacement.
 
 use super::interpreter::Interpreter;
-use super::parameters::{element_at, fragment, is_given, special};
-use super::splitting::Fragment;
-use super::state::{State, Status, Value};
+use super::parameters::{counts_as_set, make_expansion_fragment, read_array_element, read_special_parameter};
+use super::splitting::WordFragment;
+use super::state::{ExitStatus, ShellState, VariableValue};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{Operation, Parameter, ReplacePlace, Word};
-use crate::shell::text::{Piece, Shape, Text, Unknown};
-use crate::shell::tools::pattern::{End, Length, Pattern};
+use crate::shell::syntax::{Parameter, ParameterOperation, ReplaceScope, ShellWord};
+use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
+use crate::shell::tools::pattern::{MatchLength, Pattern, RemovalSide};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
 impl Interpreter<'_> {
     /// Expands `${NAME:-word}` or `${NAME:+word}`. `value` is `None` if the variable is unset.
-    pub(super) fn choose(
+    pub(super) fn expand_default_or_alternative(
         &mut self,
-        value: Option<Text>,
-        operation: &Operation,
+        value: Option<PartialText>,
+        operation: &ParameterOperation,
         is_quoted: bool,
-        state: &mut State,
-    ) -> Option<Vec<Fragment>> {
+        state: &mut ShellState,
+    ) -> Option<Vec<WordFragment>> {
         let (word, with_colon, is_alternative) = match operation {
-            Operation::Default { word, with_colon } => (word, *with_colon, false),
-            Operation::Alternative { word, with_colon } => (word, *with_colon, true),
-            _ => return Some(vec![fragment(value.unwrap_or_default(), is_quoted)]),
+            ParameterOperation::Default { word, with_colon } => (word, *with_colon, false),
+            ParameterOperation::Alternative { word, with_colon } => (word, *with_colon, true),
+            _ => return Some(vec![make_expansion_fragment(value.unwrap_or_default(), is_quoted)]),
         };
-        let is_given = is_given(value.as_ref(), with_colon);
+        let is_given = counts_as_set(value.as_ref(), with_colon);
         let mut fragments = Vec::new();
         if is_given == Some(is_alternative) {
-            self.word_in_braces(word, is_quoted, state, &mut fragments)?;
+            self.expand_word_in_braces(word, is_quoted, state, &mut fragments)?;
             return Some(fragments);
         }
         let value = value.unwrap_or_default();
-        let needs = value.needs();
-        let mut text = if is_alternative { Text::default() } else { value };
+        let needs = value.missing_input();
+        let mut text = if is_alternative { PartialText::default() } else { value };
         if is_given.is_none() {
-            let mut other = self.fork(state);
-            let word = self.fragments(&word.parts, &mut other)?;
+            let mut other = self.fork_state(state);
+            let word = self.expand_parts_to_fragments(&word.parts, &mut other)?;
             // A command substitution in the word may or may not run, so both states are joined.
-            *state = state.clone().join(other, self.world);
-            if !is_quoted && word.iter().any(Fragment::may_keep_blanks) {
-                return Some(vec![Fragment::Any(Unknown::new(Shape::Any, needs))]);
+            *state = state.clone().merge_with_other_path(other, self.world);
+            if !is_quoted && word.iter().any(WordFragment::may_contain_unsplit_whitespace) {
+                return Some(vec![WordFragment::UnknownWords(UnknownPiece::new(TextShape::Any, needs))]);
             }
-            text = text.join(&self.join_fragments(word)?, &needs);
+            text = text.merge_alternatives(&self.concatenate_fragments(word)?, &needs);
         }
-        fragments.push(fragment(text, is_quoted));
+        fragments.push(make_expansion_fragment(text, is_quoted));
         Some(fragments)
     }
 
     /// Expands the word after `:-` or `:+`, which is split and quoted as if it stood outside the braces.
-    pub(super) fn word_in_braces(
+    pub(super) fn expand_word_in_braces(
         &mut self,
-        word: &Word,
+        word: &ShellWord,
         is_quoted: bool,
-        state: &mut State,
-        fragments: &mut Vec<Fragment>,
+        state: &mut ShellState,
+        fragments: &mut Vec<WordFragment>,
     ) -> Option<()> {
         if is_quoted {
-            let text = self.expand_text(word, state)?;
-            fragments.push(Fragment::Kept { text, is_quoted: true });
+            let text = self.expand_word_without_splitting(word, state)?;
+            fragments.push(WordFragment::Unsplit { text, is_quoted: true });
             return Some(());
         }
-        for fragment in self.fragments(&word.parts, state)? {
+        for fragment in self.expand_parts_to_fragments(&word.parts, state)? {
             // Unquoted characters of the word undergo field splitting, like the result of an expansion.
             fragments.push(match fragment {
-                Fragment::Kept { text, is_quoted: false } => Fragment::Split(text),
+                WordFragment::Unsplit { text, is_quoted: false } => WordFragment::Splittable(text),
                 other => other,
             });
         }
@@ -72,133 +72,158 @@ impl Interpreter<'_> {
     }
 
     /// Applies the operation in `${…}` to a value; `None` if the execution path ends.
-    pub(super) fn operate(&mut self, parameter: &Parameter, value: Option<Text>, state: &mut State) -> Option<Text> {
+    pub(super) fn apply_parameter_operation(
+        &mut self,
+        parameter: &Parameter,
+        value: Option<PartialText>,
+        state: &mut ShellState,
+    ) -> Option<PartialText> {
         let is_bash = self.dialect == Dialect::Bash;
         match &parameter.operation {
-            Operation::Value => Some(value.unwrap_or_default()),
-            Operation::Length => Some(match value.unwrap_or_default() {
-                text if text.known().is_some_and(str::is_ascii) => Text::from(text.size().to_string()),
-                _ => Unknown::new(Shape::Word, Needs::thing("the length of {}").with(&parameter.name)).into(),
+            ParameterOperation::Value => Some(value.unwrap_or_default()),
+            ParameterOperation::Length => Some(match value.unwrap_or_default() {
+                text if text.as_known_str().is_some_and(str::is_ascii) => {
+                    PartialText::from(text.size_in_bytes().to_string())
+                }
+                _ => UnknownPiece::new(TextShape::Word, Needs::thing("the length of {}").with(&parameter.name)).into(),
             }),
-            Operation::Assign { with_colon, word } => {
-                self.assign_default(&parameter.name, value, *with_colon, word, state)
+            ParameterOperation::Assign { with_colon, word } => {
+                self.assign_default_if_unset(&parameter.name, value, *with_colon, word, state)
             }
-            Operation::Require { with_colon, .. } => match is_given(value.as_ref(), *with_colon) {
+            ParameterOperation::Require { with_colon, .. } => match counts_as_set(value.as_ref(), *with_colon) {
                 Some(false) => {
-                    let ended = self.fork(state);
-                    self.exit(State { status: Status::Failure, ..ended })?;
+                    let ended = self.fork_state(state);
+                    self.exit_current_shell(ShellState { status: ExitStatus::Failure, ..ended })?;
                     None
                 }
                 is_given => {
                     if is_given.is_none() {
-                        self.may_fail(state);
+                        self.record_possible_failure_exit(state);
                     }
                     Some(value.unwrap_or_default())
                 }
             },
-            Operation::RemovePrefix { pattern, is_longest } => {
+            ParameterOperation::RemovePrefix { pattern, is_longest } => {
                 let value = value.unwrap_or_default();
-                let pattern = self.pattern_for(&value, pattern, state)?;
-                Some(pattern.remove(&value, End::Start, length_of(*is_longest)))
+                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                Some(pattern.remove_prefix_or_suffix(&value, RemovalSide::Prefix, to_match_length(*is_longest)))
             }
-            Operation::RemoveSuffix { pattern, is_longest } => {
+            ParameterOperation::RemoveSuffix { pattern, is_longest } => {
                 let value = value.unwrap_or_default();
-                let pattern = self.pattern_for(&value, pattern, state)?;
-                Some(pattern.remove(&value, End::Finish, length_of(*is_longest)))
+                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                Some(pattern.remove_prefix_or_suffix(&value, RemovalSide::Suffix, to_match_length(*is_longest)))
             }
-            Operation::Replace { place, pattern, with } if is_bash => {
+            ParameterOperation::Replace { place, pattern, with } if is_bash => {
                 let value = value.unwrap_or_default();
-                let pattern = self.pattern_for(&value, pattern, state)?;
-                let with = self.expand_text(with, state)?;
-                self.world.meter().lend((value.size() * (1 + with.size())).min(MAX_OUTPUT)).then_some(())?;
-                Some(replace(&pattern, &value, *place, &with))
+                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                let with = self.expand_word_without_splitting(with, state)?;
+                self.world
+                    .budget_meter()
+                    .lend((value.size_in_bytes() * (1 + with.size_in_bytes())).min(MAX_OUTPUT))
+                    .then_some(())?;
+                Some(replace_pattern(&pattern, &value, *place, &with))
             }
-            Operation::Substring { offset, length } if is_bash => {
-                self.substring(&parameter.name, value.unwrap_or_default(), offset, length.as_ref(), state)
+            ParameterOperation::Substring { offset, length } if is_bash => {
+                self.expand_substring(&parameter.name, value.unwrap_or_default(), offset, length.as_ref(), state)
             }
-            Operation::Case { is_upper, is_all } if is_bash => {
+            ParameterOperation::Case { is_upper, is_all } if is_bash => {
                 Some(change_case(&parameter.name, &value.unwrap_or_default(), *is_upper, *is_all))
             }
-            Operation::Indirect if is_bash => Some(self.indirect(&parameter.name, &value.unwrap_or_default(), state)),
-            _ => Some(Text::any(Needs::answer("what braces make of {}").with(&parameter.name))),
+            ParameterOperation::Indirect if is_bash => {
+                Some(self.expand_indirect_variable(&parameter.name, &value.unwrap_or_default(), state))
+            }
+            _ => Some(PartialText::fully_unknown(Needs::answer("what braces make of {}").with(&parameter.name))),
         }
     }
 
     /// Expands `${!NAME}`. `target_name` is the value of `NAME`, which names the variable to read.
-    fn indirect(&self, parameter_name: &str, target_name: &Text, state: &State) -> Text {
-        let Some(name) = target_name.known().filter(|name| !name.is_empty()) else {
+    fn expand_indirect_variable(
+        &self,
+        parameter_name: &str,
+        target_name: &PartialText,
+        state: &ShellState,
+    ) -> PartialText {
+        let Some(name) = target_name.as_known_str().filter(|name| !name.is_empty()) else {
             let needs = Needs::thing("the variable that {} names").with(parameter_name);
-            return Unknown::new(shape_of_named(target_name), needs).into();
+            return UnknownPiece::new(infer_value_shape_from_variable_name(target_name), needs).into();
         };
-        if let Some(text) = special(name, state, self.dialect) {
+        if let Some(text) = read_special_parameter(name, state, self.dialect) {
             return text.unwrap_or_default();
         }
-        match state.value(name, self.world) {
-            Value::Text(text) => text,
-            Value::Unset => Text::default(),
-            Value::Array(list) => element_at(&list, Some(0), name).unwrap_or_default(),
-            Value::AnyArray(needs) => Text::any(needs),
+        match state.read_variable(name, self.world) {
+            VariableValue::Text(text) => text,
+            VariableValue::Unset => PartialText::default(),
+            VariableValue::Array(list) => read_array_element(&list, Some(0), name).unwrap_or_default(),
+            VariableValue::UnknownArray(needs) => PartialText::fully_unknown(needs),
         }
     }
 
-    pub(super) fn assign_default(
+    pub(super) fn assign_default_if_unset(
         &mut self,
         name: &str,
-        value: Option<Text>,
+        value: Option<PartialText>,
         replaces_empty: bool,
-        default_word: &Word,
-        state: &mut State,
-    ) -> Option<Text> {
-        let text = match is_given(value.as_ref(), replaces_empty) {
+        default_word: &ShellWord,
+        state: &mut ShellState,
+    ) -> Option<PartialText> {
+        let text = match counts_as_set(value.as_ref(), replaces_empty) {
             Some(true) => return Some(value.unwrap_or_default()),
-            Some(false) => self.expand_text(default_word, state)?,
+            Some(false) => self.expand_word_without_splitting(default_word, state)?,
             None => {
                 let value = value.unwrap_or_default();
-                let default = self.expand_text(default_word, state)?;
-                value.join(&default, &value.needs())
+                let default = self.expand_word_without_splitting(default_word, state)?;
+                value.merge_alternatives(&default, &value.missing_input())
             }
         };
-        state.set(name, Value::Text(text.clone()), self.world);
+        state.set_variable(name, VariableValue::Text(text.clone()), self.world);
         Some(text)
     }
 
-    pub(super) fn substring(
+    pub(super) fn expand_substring(
         &mut self,
         name: &str,
-        value: Text,
-        offset: &Word,
-        length: Option<&Word>,
-        state: &mut State,
-    ) -> Option<Text> {
-        let offset = self.expand_text(offset, state)?;
-        let offset = self.evaluate(&offset, state);
+        value: PartialText,
+        offset: &ShellWord,
+        length: Option<&ShellWord>,
+        state: &mut ShellState,
+    ) -> Option<PartialText> {
+        let offset = self.expand_word_without_splitting(offset, state)?;
+        let offset = self.evaluate_arithmetic(&offset, state);
         let length = match length {
             Some(word) => {
-                let text = self.expand_text(word, state)?;
-                Some(self.evaluate(&text, state))
+                let text = self.expand_word_without_splitting(word, state)?;
+                Some(self.evaluate_arithmetic(&text, state))
             }
             None => None,
         };
-        Some(edit(name, Some(value), |text| cut(text, offset?, length)))
+        Some(edit_value_if_known(name, Some(value), |text| take_substring(text, offset?, length)))
     }
 }
 
 /// Expands `${NAME/pattern/replacement}`. A single character that cannot occur in the unknown pieces of `value` is
 /// replaced in the known pieces only.
-fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, replacement: &Text) -> Text {
-    let character = pattern.literal().filter(|literal| literal.chars().count() == 1);
+fn replace_pattern(
+    pattern: &Pattern,
+    value: &PartialText,
+    place: ReplaceScope,
+    replacement: &PartialText,
+) -> PartialText {
+    let character = pattern.to_literal_string().filter(|literal| literal.chars().count() == 1);
     let Some(character) = character.and_then(|literal| literal.chars().next()) else {
-        return pattern.replace(value, place, replacement);
+        return pattern.replace_matches(value, place, replacement);
     };
-    let may_outgrow = value.size().saturating_mul(replacement.size()) > MAX_OUTPUT;
-    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(|piece| may_hold(piece, character)) {
-        return pattern.replace(value, place, replacement);
+    let may_outgrow = value.size_in_bytes().saturating_mul(replacement.size_in_bytes()) > MAX_OUTPUT;
+    if may_outgrow
+        || place != ReplaceScope::All
+        || value.pieces().iter().any(|piece| unknown_piece_may_contain(piece, character))
+    {
+        return pattern.replace_matches(value, place, replacement);
     }
-    let mut replaced = Text::default();
+    let mut replaced = PartialText::default();
     for piece in value.pieces() {
         match piece {
-            Piece::Known(known) if known.contains(character) => {
-                replaced.push(&pattern.replace(&Text::from(known.as_str()), place, replacement));
+            TextPiece::Known(known) if known.contains(character) => {
+                replaced.push_text(&pattern.replace_matches(&PartialText::from(known.as_str()), place, replacement));
             }
             piece => replaced.push_piece(piece),
         }
@@ -206,35 +231,39 @@ fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, replacement: &T
     replaced
 }
 
-fn may_hold(piece: &Piece, character: char) -> bool {
-    matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(character))
+fn unknown_piece_may_contain(piece: &TextPiece, character: char) -> bool {
+    matches!(piece, TextPiece::Unknown(unknown) if unknown.shape.may_contain(character))
 }
 
-fn length_of(is_longest: bool) -> Length {
-    if is_longest { Length::Longest } else { Length::Shortest }
+fn to_match_length(is_longest: bool) -> MatchLength {
+    if is_longest { MatchLength::Longest } else { MatchLength::Shortest }
 }
 
 /// Returns the `Shape` of the value of a variable whose name is partly known. The kubelet sets the variables of
 /// Services to names and numbers.
-fn shape_of_named(name: &Text) -> Shape {
-    if name.pieces().iter().any(names_service) { Shape::Field } else { Shape::Any }
+fn infer_value_shape_from_variable_name(name: &PartialText) -> TextShape {
+    if name.pieces().iter().any(has_service_variable_suffix) { TextShape::Field } else { TextShape::Any }
 }
 
-fn names_service(piece: &Piece) -> bool {
-    matches!(piece, Piece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"))
+fn has_service_variable_suffix(piece: &TextPiece) -> bool {
+    matches!(piece, TextPiece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"))
 }
 
 /// Applies `edit` to a variable's value. The result is unknown if the value is unknown or `edit` returns `None`.
-fn edit(variable_name: &str, value: Option<Text>, edit: impl Fn(&str) -> Option<String>) -> Text {
+fn edit_value_if_known(
+    variable_name: &str,
+    value: Option<PartialText>,
+    edit: impl Fn(&str) -> Option<String>,
+) -> PartialText {
     let value = value.unwrap_or_default();
-    if let Some(edited) = value.known().and_then(edit) {
-        return Text::from(edited);
+    if let Some(edited) = value.as_known_str().and_then(edit) {
+        return PartialText::from(edited);
     }
-    let shape = value.shape().max(Shape::Line);
-    Unknown::new(shape, Needs::thing("a part of the value of {}").with(variable_name)).into()
+    let shape = value.overall_shape().max(TextShape::Line);
+    UnknownPiece::new(shape, Needs::thing("a part of the value of {}").with(variable_name)).into()
 }
 
-fn cut(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
+fn take_substring(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
     if !text.is_ascii() {
         return None;
     }
@@ -256,16 +285,20 @@ fn cut(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
     text.get(range).map(str::to_owned)
 }
 
-fn change_case(variable_name: &str, value: &Text, to_uppercase: bool, all_characters: bool) -> Text {
-    match value.known() {
+fn change_case(variable_name: &str, value: &PartialText, to_uppercase: bool, all_characters: bool) -> PartialText {
+    match value.as_known_str() {
         Some(text) if text.is_ascii() => {
             let mut text = text.to_owned();
             let end = if all_characters { text.len() } else { text.len().min(1) };
             if let Some(part) = text.get_mut(..end) {
                 if to_uppercase { part.make_ascii_uppercase() } else { part.make_ascii_lowercase() }
             }
-            Text::from(text)
+            PartialText::from(text)
         }
-        _ => Unknown::new(value.shape(), Needs::thing("the value of {} in another case").with(variable_name)).into(),
+        _ => UnknownPiece::new(
+            value.overall_shape(),
+            Needs::thing("the value of {} in another case").with(variable_name),
+        )
+        .into(),
     }
 }

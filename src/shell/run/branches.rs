@@ -6,34 +6,34 @@
 //! server.
 
 use super::interpreter::Interpreter;
-use super::state::{State, Status};
-use crate::shell::syntax::{Command, CommandKind, Item, List};
+use super::state::{ExitStatus, ShellState};
+use crate::shell::syntax::{AndOrList, CommandKind, CommandList, ShellCommand};
 
 /// The work that an `if` or `case` charges to the budget, in addition to the commands inside it.
 const WORK_OF_BRANCHES: usize = 2000;
 
 impl Interpreter<'_> {
     /// Returns true if each current execution path can split into `path_count` paths without exceeding the limit.
-    pub(super) fn keeps_apart(&self, path_count: usize) -> bool {
-        self.paths.have_room(path_count)
+    pub(super) fn can_split_execution_paths(&self, path_count: usize) -> bool {
+        self.path_limit.allows_split_into(path_count)
     }
 
     /// Returns the states unchanged if the limit on execution paths allows that many, or else joined into one state.
-    pub(super) fn part(&self, states: Vec<State>) -> Vec<State> {
-        if self.keeps_apart(states.len()) { states } else { Vec::from_iter(self.join_all(states)) }
+    pub(super) fn join_states_if_over_path_limit(&self, states: Vec<ShellState>) -> Vec<ShellState> {
+        if self.can_split_execution_paths(states.len()) { states } else { Vec::from_iter(self.join_all_states(states)) }
     }
 
     /// Joins the execution paths that have the same variables, files, positional parameters and working directory.
-    pub(super) fn merge(&self, states: Vec<State>) -> Vec<State> {
+    pub(super) fn merge_equivalent_states(&self, states: Vec<ShellState>) -> Vec<ShellState> {
         if states.len() < 2 {
             return states;
         }
-        let mut merged: Vec<State> = Vec::new();
+        let mut merged: Vec<ShellState> = Vec::new();
         for end in states {
-            match merged.iter().position(|other| other.goes_on_as(&end)) {
+            match merged.iter().position(|other| other.has_same_variables_and_files(&end)) {
                 Some(at) => {
                     let other = merged.swap_remove(at);
-                    merged.extend(self.join(Some(other), Some(end)));
+                    merged.extend(self.join_states(Some(other), Some(end)));
                 }
                 None => merged.push(end),
             }
@@ -42,22 +42,26 @@ impl Interpreter<'_> {
     }
 
     /// Runs the remaining items of a command list separately on each execution path.
-    pub(super) fn run_apart(&mut self, items: &[Item], path_states: Vec<State>) -> Vec<State> {
-        let before = self.paths;
-        self.paths.multiply(path_states.len());
+    pub(super) fn run_items_on_each_execution_path(
+        &mut self,
+        items: &[AndOrList],
+        path_states: Vec<ShellState>,
+    ) -> Vec<ShellState> {
+        let before = self.path_limit;
+        self.path_limit.split_each_path_into(path_states.len());
         let mut ends = Vec::new();
         for state in path_states {
-            ends.extend(self.run_items(items, state));
+            ends.extend(self.run_list_items(items, state));
         }
-        self.paths = before;
-        let merged = self.merge(ends);
-        self.part(merged)
+        self.path_limit = before;
+        let merged = self.merge_equivalent_states(ends);
+        self.join_states_if_over_path_limit(merged)
     }
 
     /// Runs an `if` or `case` command, and returns the final state of each execution path through it.
-    pub(super) fn run_branching(&mut self, command: &Command, state: State) -> Vec<State> {
-        let is_within_budget = self.world.meter().work(WORK_OF_BRANCHES);
-        let ends = self.descend(|runner| match &command.kind {
+    pub(super) fn run_if_or_case(&mut self, command: &ShellCommand, state: ShellState) -> Vec<ShellState> {
+        let is_within_budget = self.world.budget_meter().work(WORK_OF_BRANCHES);
+        let ends = self.run_within_depth_limit(|runner| match &command.kind {
             _ if !is_within_budget => None,
             CommandKind::If { branches, otherwise } => Some(runner.run_if(branches, otherwise.as_ref(), state)),
             CommandKind::Case { subject, arms } => Some(runner.run_case(subject, arms, state)),
@@ -68,41 +72,43 @@ impl Interpreter<'_> {
 
     pub(super) fn run_if(
         &mut self,
-        branches: &[(List, List)],
-        otherwise: Option<&List>,
-        mut state: State,
-    ) -> Vec<State> {
+        branches: &[(CommandList, CommandList)],
+        otherwise: Option<&CommandList>,
+        mut state: ShellState,
+    ) -> Vec<ShellState> {
         let mut ends = Vec::new();
         for (condition, body) in branches {
-            let Some(tested) = self.run_test(condition, state) else { return self.part(ends) };
+            let Some(tested) = self.run_list_as_condition(condition, state) else {
+                return self.join_states_if_over_path_limit(ends);
+            };
             match tested.status {
-                Status::Success => {
-                    ends.extend(self.run_items(body, tested));
-                    return self.part(ends);
+                ExitStatus::Success => {
+                    ends.extend(self.run_list_items(body, tested));
+                    return self.join_states_if_over_path_limit(ends);
                 }
-                Status::Failure => state = tested,
-                Status::Unknown => {
-                    state = self.fork(&tested);
-                    ends.extend(self.run_items(body, tested));
+                ExitStatus::Failure => state = tested,
+                ExitStatus::Unknown => {
+                    state = self.fork_state(&tested);
+                    ends.extend(self.run_list_items(body, tested));
                 }
             }
         }
         match otherwise {
-            Some(body) => ends.extend(self.run_items(body, state)),
-            None => ends.push(State { status: Status::Success, ..state }),
+            Some(body) => ends.extend(self.run_list_items(body, state)),
+            None => ends.push(ShellState { status: ExitStatus::Success, ..state }),
         }
-        self.part(ends)
+        self.join_states_if_over_path_limit(ends)
     }
 }
 
-impl State {
+impl ShellState {
     /// Returns true if two states have the same variables, files, positional parameters and working directory. Their
     /// exit status and output may differ.
-    fn goes_on_as(&self, other: &Self) -> bool {
+    fn has_same_variables_and_files(&self, other: &Self) -> bool {
         self.variables == other.variables
             && self.files == other.files
             && self.parameters == other.parameters
             && self.directory == other.directory
-            && self.hidden_variables == other.hidden_variables
+            && self.unknown_variables_reason == other.unknown_variables_reason
     }
 }

@@ -5,25 +5,25 @@ const MAX_PATHS: usize = 8;
 
 /// The current and the maximum number of separate execution paths.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Paths {
+pub(super) struct ExecutionPathLimit {
     /// The number of execution paths at the current point of the script.
-    now: usize,
-    most: usize,
+    current: usize,
+    maximum: usize,
 }
 
-impl Paths {
+impl ExecutionPathLimit {
     /// A limit of one execution path: the branches of a script are joined as soon as they meet.
-    pub(super) const JOINED: Self = Self { now: 1, most: 1 };
+    pub(super) const JOINED: Self = Self { current: 1, maximum: 1 };
     /// A limit that keeps up to `MAX_PATHS` execution paths separate.
-    pub(super) const APART: Self = Self { now: 1, most: MAX_PATHS };
+    pub(super) const SEPARATE: Self = Self { current: 1, maximum: MAX_PATHS };
 
     /// Returns true if each current execution path can split into `path_count` paths within the limit.
-    pub(super) fn have_room(self, path_count: usize) -> bool {
-        self.now * path_count <= self.most
+    pub(super) fn allows_split_into(self, path_count: usize) -> bool {
+        self.current * path_count <= self.maximum
     }
 
     /// Records that each current execution path splits into `path_count` paths.
-    pub(super) fn multiply(&mut self, path_count: usize) {
-        self.now *= path_count;
+    pub(super) fn split_each_path_into(&mut self, path_count: usize) {
+        self.current *= path_count;
     }
 }

@@ -1,19 +1,19 @@
 //! The shell's builtin commands.
 
-use super::call::Call;
+use super::call::ExpandedCommand;
 use super::conditions::StateFiles;
 use super::interpreter::Interpreter;
-use super::names::mentions_server;
-use super::paths::{Path, absolute};
-use super::state::{State, Status, Value};
-use super::world::{AtPath, Known};
+use super::names::mentions_server_program;
+use super::paths::{ResolvedPath, resolve_absolute_path};
+use super::state::{ExitStatus, ShellState, VariableValue};
+use super::world::{KnownCommand, PathEntry};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::text::{Shape, Text, Unknown};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools;
 
 /// The options that `set -o` accepts in every shell.
-const OPTIONS_OF_SH: [&str; 11] = [
+const PORTABLE_SET_OPTIONS: [&str; 11] = [
     "allexport",
     "errexit",
     "ignoreeof",
@@ -28,176 +28,196 @@ const OPTIONS_OF_SH: [&str; 11] = [
 ];
 
 /// The command and the state, which are returned to the caller if the command is not a builtin.
-pub(super) type NotBuiltin = Box<(Call, State)>;
+pub(super) type NotBuiltin = Box<(ExpandedCommand, ShellState)>;
 
 impl Interpreter<'_> {
-    pub(super) fn run_builtin(&mut self, name: &str, call: Call, state: State) -> Result<Option<State>, NotBuiltin> {
+    pub(super) fn run_builtin(
+        &mut self,
+        name: &str,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> Result<Option<ShellState>, NotBuiltin> {
         if self.may_lack_builtin(name) {
-            let run = |runner: &mut Self, state| runner.run_builtin_of_shell(name, call, state).unwrap_or_default();
-            return Ok(self.run_or_fail(state, run));
+            let run = |runner: &mut Self, state| runner.dispatch_builtin(name, call, state).unwrap_or_default();
+            return Ok(self.run_possibly_missing_command(state, run));
         }
-        self.run_builtin_of_shell(name, call, state)
+        self.dispatch_builtin(name, call, state)
     }
 
-    fn run_builtin_of_shell(&mut self, name: &str, call: Call, state: State) -> Result<Option<State>, NotBuiltin> {
+    fn dispatch_builtin(
+        &mut self,
+        name: &str,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> Result<Option<ShellState>, NotBuiltin> {
         match name {
             ":" | "true" | "wait" | "umask" | "ulimit" | "hash" | "bg" | "jobs" | "times" => {
-                Ok(Some(State { status: Status::Success, ..state }))
+                Ok(Some(ShellState { status: ExitStatus::Success, ..state }))
             }
-            "false" => Ok(Some(State { status: Status::Failure, ..state })),
-            "exit" => Ok(self.exit_with(&call, state)),
+            "false" => Ok(Some(ShellState { status: ExitStatus::Failure, ..state })),
+            "exit" => Ok(self.run_exit(&call, state)),
             "return" => {
-                let state = Self::with_status(&call, state);
+                let state = Self::set_status_from_argument(&call, state);
                 Ok(self.jump_out_of_function(state))
             }
             "break" | "continue" => {
-                let levels = call.known(1).and_then(|word| word.parse().ok()).unwrap_or(1);
+                let levels = call.known_word_at(1).and_then(|word| word.parse().ok()).unwrap_or(1);
                 Ok(self.jump_out_of_loop(levels, name == "break", state))
             }
             "exec" => Ok(self.run_exec(&call, state)),
             "command" => Ok(self.run_command_builtin(&call, state)),
-            "builtin" => Ok(self.run_named(call.behind(1), state)),
+            "builtin" => Ok(self.run_nested_command(call.skip_words(1), state)),
             "eval" => Ok(self.run_eval(&call, state)),
             "." | "source" => Ok(self.run_source(&call, state)),
-            "cd" | "pushd" | "popd" => Ok(Some(self.change_directory(&call, state))),
+            "cd" | "pushd" | "popd" => Ok(Some(self.run_cd(&call, state))),
             "set" => Ok(Some(self.run_set(&call, state))),
             "shopt" => Ok(Some(self.run_shopt(&call, state))),
-            "enable" | "unalias" => Ok(Some(State { status: Status::Unknown, ..state })),
+            "enable" | "unalias" => Ok(Some(ShellState { status: ExitStatus::Unknown, ..state })),
             "alias" => Ok(Some(self.run_alias(&call, state))),
-            "shift" => Ok(Some(self.shift(&call, state))),
+            "shift" => Ok(Some(self.run_shift(&call, state))),
             "unset" => Ok(Some(self.run_unset(&call, state))),
             "trap" => Ok(Some(self.run_trap(&call, state))),
             "read" => Ok(Some(self.run_read(&call, state))),
             "mapfile" | "readarray" => Ok(Some(self.run_mapfile(&call, state))),
-            "getopts" | "let" => Ok(Some(self.set_unknown_variables(&call, state))),
+            "getopts" | "let" => Ok(Some(self.mark_named_variables_unknown(&call, state))),
             "echo" => Ok(Some(self.run_echo(&call, state))),
             "printf" => Ok(Some(self.run_printf(&call, state))),
             "test" | "[" => Ok(Some(self.run_test_command(&call, state))),
             "pwd" => {
                 let directory = state.directory.clone();
-                let text = directory
-                    .map_or_else(|| Text::any(Needs::thing("the working directory")), |path| Text::from(path + "\n"));
+                let text = directory.map_or_else(
+                    || PartialText::fully_unknown(Needs::thing("the working directory")),
+                    |path| PartialText::from(path + "\n"),
+                );
                 Ok(Some(self.print_and_succeed(&text, state)))
             }
-            "type" | "kill" | "fg" | "history" | "caller" => Ok(Some(self.end_unknown(name, state))),
+            "type" | "kill" | "fg" | "history" | "caller" => {
+                Ok(Some(self.finish_with_unknown_output_and_status(name, state)))
+            }
             _ => Err(Box::new((call, state))),
         }
     }
 
-    fn with_status(call: &Call, mut state: State) -> State {
-        match call.words.get(1).map(Text::known) {
-            None if call.rest.is_none() => {}
-            Some(Some("0")) => state.status = Status::Success,
-            Some(Some(number)) if number.parse::<u8>().is_ok() => state.status = Status::Failure,
-            _ => state.status = Status::Unknown,
+    fn set_status_from_argument(call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        match call.words.get(1).map(PartialText::as_known_str) {
+            None if call.unknown_tail.is_none() => {}
+            Some(Some("0")) => state.status = ExitStatus::Success,
+            Some(Some(number)) if number.parse::<u8>().is_ok() => state.status = ExitStatus::Failure,
+            _ => state.status = ExitStatus::Unknown,
         }
         state
     }
 
-    fn exit_with(&mut self, call: &Call, state: State) -> Option<State> {
-        let state = Self::with_status(call, state);
-        self.exit(state)
+    fn run_exit(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
+        let state = Self::set_status_from_argument(call, state);
+        self.exit_current_shell(state)
     }
 
     /// Runs `exec`, which replaces the shell with a command. Without a command, the redirections of `exec` stay in
     /// effect.
-    fn run_exec(&mut self, call: &Call, state: State) -> Option<State> {
+    fn run_exec(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
         let mut skipped = 1;
         let mut state = state;
-        while let Some(option) = call.known(skipped).filter(|word| word.starts_with('-')) {
+        while let Some(option) = call.known_word_at(skipped).filter(|word| word.starts_with('-')) {
             if option.contains('c') {
-                state.hide_values(&Needs::thing("`exec -c`"));
+                state.mark_variables_unknown(&Needs::thing("`exec -c`"));
             }
             skipped += if option == "-a" { 2 } else { 1 };
             if option == "--" {
                 break;
             }
         }
-        if call.words.len() <= skipped && call.rest.is_none() {
-            return Some(State { status: Status::Success, ..state });
+        if call.words.len() <= skipped && call.unknown_tail.is_none() {
+            return Some(ShellState { status: ExitStatus::Success, ..state });
         }
-        let inner = Call { is_exec: true, ..call.behind(skipped) };
-        let end = self.run_named(inner, state)?;
-        self.exit(end)
+        let inner = ExpandedCommand { is_exec: true, ..call.skip_words(skipped) };
+        let end = self.run_nested_command(inner, state)?;
+        self.exit_current_shell(end)
     }
 
     /// Runs `command NAME …`, which runs a program or builtin, or `command -v NAME`, which looks one up.
-    fn run_command_builtin(&mut self, call: &Call, state: State) -> Option<State> {
-        match call.known(1) {
-            Some("-v") if call.rest.is_none() => match self.world.known_command("which", call.arguments().get(1..)?) {
-                Some(Known::Prints(path)) => Some(self.print_and_succeed(&path, state)),
-                _ => Some(self.end_unknown("command -v", state)),
-            },
-            Some("-v" | "-V") => Some(self.end_unknown("command -v", state)),
-            Some("-p") => self.run_named(call.behind(2), state),
-            _ if call.words.len() == 1 && call.rest.is_none() => Some(State { status: Status::Success, ..state }),
-            _ => self.run_named(call.behind(1), state),
+    fn run_command_builtin(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
+        match call.known_word_at(1) {
+            Some("-v") if call.unknown_tail.is_none() => {
+                match self.world.find_known_image_command("which", call.arguments().get(1..)?) {
+                    Some(KnownCommand::Prints(path)) => Some(self.print_and_succeed(&path, state)),
+                    _ => Some(self.finish_with_unknown_output_and_status("command -v", state)),
+                }
+            }
+            Some("-v" | "-V") => Some(self.finish_with_unknown_output_and_status("command -v", state)),
+            Some("-p") => self.run_nested_command(call.skip_words(2), state),
+            _ if call.words.len() == 1 && call.unknown_tail.is_none() => {
+                Some(ShellState { status: ExitStatus::Success, ..state })
+            }
+            _ => self.run_nested_command(call.skip_words(1), state),
         }
     }
 
-    fn change_directory(&mut self, call: &Call, mut state: State) -> State {
+    fn run_cd(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let target = match call.known_arguments().as_deref() {
-            Some([path]) if *path != "-" && call.known(0) != Some("popd") => Some((*path).to_owned()),
+            Some([path]) if *path != "-" && call.known_word_at(0) != Some("popd") => Some((*path).to_owned()),
             _ => None,
         };
-        let path = target.map(|target| absolute(&Text::from(target), &state));
+        let path = target.map(|target| resolve_absolute_path(&PartialText::from(target), &state));
         state.variables.remove("PWD");
-        let Some(Path::Known(path)) = path else { return State { directory: None, status: Status::Unknown, ..state } };
+        let Some(ResolvedPath::Known(path)) = path else {
+            return ShellState { directory: None, status: ExitStatus::Unknown, ..state };
+        };
         // `cd` into an unknown folder is assumed to succeed only if the script checks the status or has `set -e`.
-        let is_status_checked = self.conditions > 0 || state.options.ends_on_failure == Some(true);
-        let is_known_folder = matches!(state.files.look_up_path(&path, self.world), AtPath::Folder);
+        let is_status_checked = self.condition_depth > 0 || state.options.errexit == Some(true);
+        let is_known_folder = matches!(state.files.look_up_path(&path, self.world), PathEntry::Folder);
         match state.files.is_folder(&path, self.world) {
-            Some(false) => state.status = Status::Failure,
+            Some(false) => state.status = ExitStatus::Failure,
             Some(true) if is_status_checked || is_known_folder => {
                 state.directory = Some(path);
-                state.status = Status::Success;
+                state.status = ExitStatus::Success;
             }
             _ => {
                 state.directory = None;
-                state.status = Status::Unknown;
+                state.status = ExitStatus::Unknown;
             }
         }
         state
     }
 
-    fn run_set(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
+    fn run_set(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
         let mut index = 1;
-        while let Some(word) = call.known(index) {
+        while let Some(word) = call.known_word_at(index) {
             let Some(sign) = word.chars().next().filter(|sign| matches!(sign, '-' | '+')) else { break };
             index += 1;
             if word == "--" {
-                return with_parameters(call, index, state);
+                return set_positional_parameters(call, index, state);
             }
             if word == "-" {
                 break;
             }
             let is_on = sign == '-';
             if word.ends_with('o') {
-                let option = call.known(index).unwrap_or_default();
-                if self.dialect == Dialect::Posix && !OPTIONS_OF_SH.contains(&option) {
-                    self.may_fail(&state); // dash exits on an unknown option.
+                let option = call.known_word_at(index).unwrap_or_default();
+                if self.dialect == Dialect::Posix && !PORTABLE_SET_OPTIONS.contains(&option) {
+                    self.record_possible_failure_exit(&state); // dash exits on an unknown option.
                 }
-                state.options.set(option, is_on);
+                state.options.set_by_long_name(option, is_on);
                 index += 1;
             }
             for letter in word.chars().skip(1) {
                 if letter == 'k' {
-                    self.outcome.hide(Needs::answer("what words a script with `set -k` runs"));
+                    self.outcome.record_unfollowed_code(Needs::answer("what words a script with `set -k` runs"));
                 }
-                state.options.set_letter(letter, is_on);
+                state.options.set_by_letter(letter, is_on);
             }
         }
-        if call.words.len() > index || (call.rest.is_some() && call.words.len() == index) {
-            return with_parameters(call, index, state);
+        if call.words.len() > index || (call.unknown_tail.is_some() && call.words.len() == index) {
+            return set_positional_parameters(call, index, state);
         }
         state
     }
 
-    fn run_unset(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
+    fn run_unset(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
         let Some(names) = call.known_arguments() else {
-            state.hide_variables(&Needs::thing("`unset` of a name that is not known"));
+            state.mark_shell_environment_unknown(&Needs::thing("`unset` of a name that is not known"));
             return state;
         };
         let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
@@ -206,16 +226,20 @@ impl Interpreter<'_> {
             if is_function {
                 state.functions.remove(name);
             } else if let Some((array, _)) = name.split_once('[') {
-                state.set(array, Value::AnyArray(Needs::thing("the elements of {}").with(array)), self.world);
+                state.set_variable(
+                    array,
+                    VariableValue::UnknownArray(Needs::thing("the elements of {}").with(array)),
+                    self.world,
+                );
             } else {
-                state.set(name, Value::Unset, self.world);
+                state.set_variable(name, VariableValue::Unset, self.world);
             }
         }
         state
     }
 
     /// Runs bash's `shopt`. An option that affects globbing makes the result of pathname expansion unknown.
-    fn run_shopt(&mut self, call: &Call, mut state: State) -> State {
+    fn run_shopt(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         const OF_PATHS: [&str; 5] = ["nullglob", "dotglob", "nocaseglob", "globstar", "globasciiranges"];
         const HARMLESS: [&str; 8] = [
             "checkwinsize",
@@ -227,176 +251,196 @@ impl Interpreter<'_> {
             "progcomp",
             "sourcepath",
         ];
-        state.status = Status::Unknown;
+        state.status = ExitStatus::Unknown;
         for word in call.arguments() {
-            match word.known() {
+            match word.as_known_str() {
                 Some(option) if option.starts_with('-') || HARMLESS.contains(&option) => {}
-                Some(option) if OF_PATHS.contains(&option) => state.options.expands_no_paths = None,
-                _ => self.outcome.hide(Needs::answer("what `shopt` changes")),
+                Some(option) if OF_PATHS.contains(&option) => state.options.noglob = None,
+                _ => self.outcome.record_unfollowed_code(Needs::answer("what `shopt` changes")),
             }
         }
         state
     }
 
     /// Runs `alias`. dash expands aliases in scripts; bash does so only if that is enabled.
-    fn run_alias(&mut self, call: &Call, mut state: State) -> State {
+    fn run_alias(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         if call.words.len() > 1 && self.dialect == Dialect::Posix {
-            self.outcome.hide(Needs::answer("what an alias expands to"));
+            self.outcome.record_unfollowed_code(Needs::answer("what an alias expands to"));
         }
-        state.status = Status::Success;
+        state.status = ExitStatus::Success;
         state
     }
 
     /// Runs `trap`. A handler for termination signals runs only when the server is asked to stop. Any other handler is
     /// treated as running concurrently with the rest of the script.
-    fn run_trap(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
-        self.note_paths_in(call.words.get(1).map(Text::known_start).unwrap_or_default());
-        let is_at_end = call.words.iter().skip(2).all(|word| word.known().is_some_and(ends_container));
-        if call.rest.is_none() && call.words.len() > 2 && is_at_end {
-            let text = call.words.get(1).map(Text::known_start).unwrap_or_default();
-            if mentions_server(text) {
-                self.outcome.hide(Needs::thing("a trap that starts a server"));
+    fn run_trap(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
+        self.record_paths_in_text_as_inspected(call.words.get(1).map(PartialText::known_prefix).unwrap_or_default());
+        let is_at_end = call.words.iter().skip(2).all(|word| word.as_known_str().is_some_and(is_termination_signal));
+        if call.unknown_tail.is_none() && call.words.len() > 2 && is_at_end {
+            let text = call.words.get(1).map(PartialText::known_prefix).unwrap_or_default();
+            if mentions_server_program(text) {
+                self.outcome.record_unfollowed_code(Needs::thing("a trap that starts a server"));
             }
             return state;
         }
         let words = call.known_arguments().unwrap_or_default();
         let Some((text, signals)) = words.split_first() else {
-            if call.words.len() > 1 || call.rest.is_some() {
-                self.outcome.hide(Needs::thing("a trap that is not known"));
+            if call.words.len() > 1 || call.unknown_tail.is_some() {
+                self.outcome.record_unfollowed_code(Needs::thing("a trap that is not known"));
             }
             return state;
         };
         if matches!(*text, "" | "-" | "--" | "-p" | "-l") {
             return state;
         }
-        if mentions_server(text) {
-            self.outcome.hide(Needs::thing("a trap that starts a server"));
+        if mentions_server_program(text) {
+            self.outcome.record_unfollowed_code(Needs::thing("a trap that starts a server"));
         }
         if signals.iter().any(|signal| matches!(*signal, "DEBUG" | "ERR" | "RETURN")) {
-            self.outcome.hide(Needs::answer("what a trap does between the commands"));
+            self.outcome.record_unfollowed_code(Needs::answer("what a trap does between the commands"));
         }
         let text = (*text).to_owned();
-        let handler_state = self.fork(&state);
-        self.run_beside(handler_state, state, |runner, handler_state| runner.run_text(&text, handler_state))
+        let handler_state = self.fork_state(&state);
+        self.run_in_background(handler_state, state, |runner, handler_state| {
+            runner.run_script_in_current_shell(&text, handler_state)
+        })
     }
 
-    fn shift(&mut self, call: &Call, mut state: State) -> State {
+    fn run_shift(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let count = match call.words.get(1) {
             None => Some(1),
-            Some(text) => text.known().and_then(|word| word.parse::<usize>().ok()),
+            Some(text) => text.as_known_str().and_then(|word| word.parse::<usize>().ok()),
         };
         let parameters = &mut state.parameters;
         match count {
             Some(count) if count <= parameters.list.len() => {
                 parameters.list.drain(..count);
-                state.status = Status::Success;
+                state.status = ExitStatus::Success;
                 return state;
             }
-            Some(_) if parameters.rest.is_none() => state.status = Status::Failure,
+            Some(_) if parameters.unknown_tail.is_none() => state.status = ExitStatus::Failure,
             _ => {
                 parameters.list.clear();
-                parameters.rest = Some(Unknown::new(Shape::Any, Needs::thing("the words that `shift` leaves")));
-                state.status = Status::Unknown;
+                parameters.unknown_tail =
+                    Some(UnknownPiece::new(TextShape::Any, Needs::thing("the words that `shift` leaves")));
+                state.status = ExitStatus::Unknown;
             }
         }
         if self.dialect == Dialect::Posix {
             // dash exits if there are fewer positional parameters than `shift` removes.
-            self.may_fail(&state);
+            self.record_possible_failure_exit(&state);
         }
         state
     }
 
-    fn run_echo(&mut self, call: &Call, state: State) -> State {
-        let text = match &call.rest {
-            None => tools::echo::echo(call.arguments(), self.dialect),
-            Some(rest) if self.dialect == Dialect::Bash => echo_prefix(call.arguments(), rest),
-            Some(rest) => Text::any(rest.needs.clone()),
+    fn run_echo(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let text = match &call.unknown_tail {
+            None => tools::echo::simulate_echo(call.arguments(), self.dialect),
+            Some(rest) if self.dialect == Dialect::Bash => format_echo_with_unknown_arguments(call.arguments(), rest),
+            Some(rest) => PartialText::fully_unknown(rest.needs.clone()),
         };
         self.print_and_succeed(&text, state)
     }
 
-    fn run_printf(&mut self, call: &Call, state: State) -> State {
-        if call.known(1) == Some("-v") {
-            return self.print_to_variable(call, state);
+    fn run_printf(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        if call.known_word_at(1) == Some("-v") {
+            return self.run_printf_to_variable(call, state);
         }
-        let Some(rest) = &call.rest else {
-            let printed = tools::printf::printf(call.arguments(), self.dialect);
+        let Some(rest) = &call.unknown_tail else {
+            let printed = tools::printf::evaluate_printf(call.arguments(), self.dialect);
             let end = self.print_and_succeed(&printed.output, state);
-            return State { status: Status::of(printed.status), ..end };
+            return ShellState { status: ExitStatus::from_success(printed.status), ..end };
         };
         // The exit status is unknown, because an unknown argument may not be a number when the format expects one.
-        let text = Text::any(rest.needs.clone());
-        State { status: Status::Unknown, ..self.print_and_succeed(&text, state) }
+        let text = PartialText::fully_unknown(rest.needs.clone());
+        ShellState { status: ExitStatus::Unknown, ..self.print_and_succeed(&text, state) }
     }
 
     /// Runs bash's `printf -v NAME FORMAT …`, which assigns the output to a variable.
-    fn print_to_variable(&mut self, call: &Call, mut state: State) -> State {
-        let Some(name) = call.known(2).map(str::to_owned) else {
-            state.hide_variables(&Needs::thing("`printf -v` of a name that is not known"));
-            return State { status: Status::Unknown, ..state };
+    fn run_printf_to_variable(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        let Some(name) = call.known_word_at(2).map(str::to_owned) else {
+            state.mark_shell_environment_unknown(&Needs::thing("`printf -v` of a name that is not known"));
+            return ShellState { status: ExitStatus::Unknown, ..state };
         };
-        let printed = tools::printf::printf(call.words.get(3..).unwrap_or_default(), self.dialect);
-        let status = if call.rest.is_some() { Status::Unknown } else { Status::of(printed.status) };
-        let text = call.rest.clone().map_or(printed.output, |rest| Text::any(rest.needs));
+        let printed = tools::printf::evaluate_printf(call.words.get(3..).unwrap_or_default(), self.dialect);
+        let status =
+            if call.unknown_tail.is_some() { ExitStatus::Unknown } else { ExitStatus::from_success(printed.status) };
+        let text = call.unknown_tail.clone().map_or(printed.output, |rest| PartialText::fully_unknown(rest.needs));
         match name.split_once('[') {
             Some((array, _)) => {
-                state.set(array, Value::AnyArray(Needs::thing("the elements of {}").with(array)), self.world);
+                state.set_variable(
+                    array,
+                    VariableValue::UnknownArray(Needs::thing("the elements of {}").with(array)),
+                    self.world,
+                );
             }
             None if self.dialect == Dialect::Posix => {
                 // Shells other than bash reject the option `-v` or print it.
-                state.set(&name, Value::Text(Text::any(Needs::variable(&name))), self.world);
-                return self.end_unknown("printf -v", state);
+                state.set_variable(
+                    &name,
+                    VariableValue::Text(PartialText::fully_unknown(Needs::variable(&name))),
+                    self.world,
+                );
+                return self.finish_with_unknown_output_and_status("printf -v", state);
             }
-            None => state.set(&name, Value::Text(text), self.world),
+            None => state.set_variable(&name, VariableValue::Text(text), self.world),
         }
-        State { status, ..state }
+        ShellState { status, ..state }
     }
 
-    fn run_test_command(&mut self, call: &Call, state: State) -> State {
-        let status = match call.rest {
+    fn run_test_command(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let status = match call.unknown_tail {
             None => {
                 let files = StateFiles { world: self.world, state: &state };
-                let name = call.known(0).unwrap_or_default();
-                Status::of(tools::test::evaluate_test(name, call.arguments(), self.dialect, &files).status())
+                let name = call.known_word_at(0).unwrap_or_default();
+                ExitStatus::from_success(
+                    tools::test::evaluate_test(name, call.arguments(), self.dialect, &files).is_success(),
+                )
             }
-            Some(_) => Status::Unknown,
+            Some(_) => ExitStatus::Unknown,
         };
-        State { status, ..state }
+        ShellState { status, ..state }
     }
 
     /// Simulates a command that has no side effects and whose output and exit status are unknown.
-    pub(super) fn end_unknown(&mut self, command_name: &str, mut state: State) -> State {
-        self.print_unknown(&Needs::thing("{}").with(command_name), &mut state);
-        state.status = Status::Unknown;
+    pub(super) fn finish_with_unknown_output_and_status(
+        &mut self,
+        command_name: &str,
+        mut state: ShellState,
+    ) -> ShellState {
+        self.print_unknown_output(&Needs::thing("{}").with(command_name), &mut state);
+        state.status = ExitStatus::Unknown;
         state
     }
 }
 
 /// Returns the output of bash's `echo` for `words` followed by unknown arguments. The output is entirely unknown if the
 /// first word may be an option.
-fn echo_prefix(words: &[Text], unknown_arguments: &Unknown) -> Text {
-    let mut text = Text::default();
+fn format_echo_with_unknown_arguments(words: &[PartialText], unknown_arguments: &UnknownPiece) -> PartialText {
+    let mut text = PartialText::default();
     for (index, word) in words.iter().enumerate() {
         text.push_str(if index == 0 { "" } else { " " });
-        text.push(word);
+        text.push_text(word);
     }
-    if text.known_start().is_empty() || text.known_start().starts_with('-') {
-        return Text::any(unknown_arguments.needs.clone());
+    if text.known_prefix().is_empty() || text.known_prefix().starts_with('-') {
+        return PartialText::fully_unknown(unknown_arguments.needs.clone());
     }
     // Arguments without line breaks are printed on a single line.
-    text.push(&Unknown::new(unknown_arguments.shape.max(Shape::Line), unknown_arguments.needs.clone()).into());
+    text.push_text(
+        &UnknownPiece::new(unknown_arguments.shape.max(TextShape::Line), unknown_arguments.needs.clone()).into(),
+    );
     text.push_str("\n");
     text
 }
 
 /// Returns true if a signal name or number stops a container, or is the shell's `EXIT` trap.
-fn ends_container(signal: &str) -> bool {
+fn is_termination_signal(signal: &str) -> bool {
     matches!(signal.trim_start_matches("SIG"), "EXIT" | "0" | "TERM" | "15" | "INT" | "2" | "QUIT" | "3" | "HUP" | "1")
 }
 
-fn with_parameters(call: &Call, first_word_index: usize, mut state: State) -> State {
+fn set_positional_parameters(call: &ExpandedCommand, first_word_index: usize, mut state: ShellState) -> ShellState {
     state.parameters.list = call.words.iter().skip(first_word_index).cloned().collect();
-    state.parameters.rest.clone_from(&call.rest);
+    state.parameters.unknown_tail.clone_from(&call.unknown_tail);
     state
 }

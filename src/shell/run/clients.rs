@@ -1,18 +1,18 @@
 //! Detects clients that may reconfigure a running server, through their arguments or their standard input.
 
-use super::call::Call;
+use super::call::ExpandedCommand;
 use super::interpreter::Interpreter;
 use super::names::base_name;
-use super::state::State;
+use super::state::ShellState;
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// Redis commands that change the configuration, or may do so.
-const CHANGING: [&str; 8] =
+const CONFIG_CHANGING_COMMANDS: [&str; 8] =
     ["config rewrite", "sentinel set", "eval", "script", "function", "fcall", "debug", "module"];
 
 /// Directives that no rule reads and that are commonly set while a server runs.
-const UNRELATED: [&str; 8] = [
+const UNCHECKED_DIRECTIVES: [&str; 8] = [
     "busy-reply-threshold",
     "latency-monitor-threshold",
     "loglevel",
@@ -56,65 +56,72 @@ pub(crate) const WITH_VALUE: [&str; 28] = [
 ];
 
 /// Programs that send their standard input to a network port.
-pub(super) const SENDERS: [&str; 5] = ["nc", "ncat", "netcat", "socat", "telnet"];
+pub(super) const SOCKET_PROGRAMS: [&str; 5] = ["nc", "ncat", "netcat", "socat", "telnet"];
 
 impl Interpreter<'_> {
-    pub(super) fn change_server(&mut self, program_name: &str) {
+    pub(super) fn record_runtime_config_change(&mut self, program_name: &str) {
         self.outcome
-            .changes
+            .runtime_config_change
             .get_or_insert_with(|| Needs::answer("what `{}` sets while the server runs").with(program_name));
     }
 
     /// Returns true if a server may be running while the current command runs.
-    pub(super) fn has_server(&self, state: &State) -> bool {
-        self.beside > 0 || state.has_server
+    pub(super) fn server_may_be_running(&self, state: &ShellState) -> bool {
+        self.background_depth > 0 || state.has_server
     }
 
     /// Runs `redis-cli` or an equivalent client, which may reconfigure or shut down a running server.
-    pub(super) fn run_client(&mut self, call: &Call, mut state: State) -> State {
-        if call.rest.is_none() && call.arguments().iter().any(is_shutdown) {
+    pub(super) fn run_redis_cli(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        if call.unknown_tail.is_none() && call.arguments().iter().any(is_shutdown_command) {
             state.has_server = false;
-            return self.end_unknown("redis-cli", state);
+            return self.finish_with_unknown_output_and_status("redis-cli", state);
         }
         let may_change = match call.known_arguments() {
-            None => may_change_by_words(call),
-            Some(words) if reads_commands(&words) => return self.run_sender("redis-cli", call, state),
-            Some(words) => may_change(&words.join(" ")),
+            None => partly_known_command_may_change_config(call),
+            Some(words) if reads_commands_from_stdin(&words) => {
+                return self.run_program_sending_stdin_to_server("redis-cli", call, state);
+            }
+            Some(words) => commands_may_change_config(&words.join(" ")),
         };
-        if may_change && self.has_server(&state) {
-            self.change_server(&call.display_name());
+        if may_change && self.server_may_be_running(&state) {
+            self.record_runtime_config_change(&call.display_name());
         }
-        self.end_unknown("redis-cli", state)
+        self.finish_with_unknown_output_and_status("redis-cli", state)
     }
 
     /// Runs a program that sends its standard input to a server, or passes that input to a client as arguments.
-    pub(super) fn run_sender(&mut self, program_name: &str, call: &Call, state: State) -> State {
+    pub(super) fn run_program_sending_stdin_to_server(
+        &mut self,
+        program_name: &str,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> ShellState {
         let arguments = call.known_arguments().map(|words| words.join(" "));
-        let input = self.input(&state);
-        let may_change = match (arguments, input.known()) {
+        let input = self.read_stdin(&state);
+        let may_change = match (arguments, input.as_known_str()) {
             _ if input.is_empty() => false,
-            (Some(arguments), Some(input)) => may_change(&format!("{arguments} {input}")),
+            (Some(arguments), Some(input)) => commands_may_change_config(&format!("{arguments} {input}")),
             _ => true,
         };
-        if may_change && self.has_server(&state) {
-            self.change_server(program_name);
+        if may_change && self.server_may_be_running(&state) {
+            self.record_runtime_config_change(program_name);
         }
-        self.end_unknown(program_name, state)
+        self.finish_with_unknown_output_and_status(program_name, state)
     }
 }
 
-fn is_shutdown(word: &Text) -> bool {
-    word.known().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
+fn is_shutdown_command(word: &PartialText) -> bool {
+    word.as_known_str().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
 }
 
 /// Returns true if an `xargs` command starts a client such as `redis-cli`.
-pub(super) fn starts_client(call: &Call) -> bool {
-    let mut words = call.arguments().iter().filter_map(Text::known).filter(|word| !word.starts_with('-'));
+pub(super) fn xargs_starts_client(call: &ExpandedCommand) -> bool {
+    let mut words = call.arguments().iter().filter_map(PartialText::as_known_str).filter(|word| !word.starts_with('-'));
     words.next().is_some_and(|word| base_name(word).ends_with("-cli"))
 }
 
 /// Returns true if a client reads from standard input: it has no command argument, or has `-x`, `-X` or `--pipe`.
-fn reads_commands(arguments: &[&str]) -> bool {
+fn reads_commands_from_stdin(arguments: &[&str]) -> bool {
     let mut arguments = arguments.iter();
     while let Some(word) = arguments.next() {
         match *word {
@@ -128,26 +135,26 @@ fn reads_commands(arguments: &[&str]) -> bool {
 }
 
 /// Returns true if a client with partly unknown arguments may send a command that reconfigures a server.
-fn may_change_by_words(call: &Call) -> bool {
+fn partly_known_command_may_change_config(call: &ExpandedCommand) -> bool {
     let mut words = call.arguments().iter();
     while let Some(word) = words.next() {
-        match word.known() {
+        match word.as_known_str() {
             Some(option) if WITH_VALUE.contains(&option) => drop(words.next()),
             Some("-x" | "-X" | "--pipe" | "--eval") => return true,
             Some("--rdb" | "--functions-rdb") => return false,
             Some(option) if option.starts_with('-') => {}
-            None if word.known_start().starts_with("--") => {}
+            None if word.known_prefix().starts_with("--") => {}
             None => return true,
             Some(command) => {
                 let command = command.to_ascii_lowercase();
-                let subcommand = words.next().map(|word| word.known().map(str::to_ascii_lowercase));
+                let subcommand = words.next().map(|word| word.as_known_str().map(str::to_ascii_lowercase));
                 let read_only =
                     ["get", "resetstat", "help", "masters", "master", "ckquorum", "get-master-addr-by-name"];
                 return match command.as_str() {
                     "config" | "sentinel" => {
                         !matches!(subcommand, Some(Some(word)) if read_only.contains(&word.as_str()))
                     }
-                    _ => CHANGING.iter().any(|changing| changing.starts_with(&command)),
+                    _ => CONFIG_CHANGING_COMMANDS.iter().any(|changing| changing.starts_with(&command)),
                 };
             }
         }
@@ -155,26 +162,26 @@ fn may_change_by_words(call: &Call) -> bool {
     true
 }
 
-fn may_change(commands: &str) -> bool {
+fn commands_may_change_config(commands: &str) -> bool {
     let commands = commands.to_ascii_lowercase();
     let mut settings = commands.match_indices("config").filter_map(|(index, name)| {
         let rest = commands.get(index + name.len()..)?.strip_prefix([' ', '\t'])?;
         rest.trim_start().strip_prefix("set")
     });
-    if settings.any(|setting| !is_unrelated(setting)) {
+    if settings.any(|setting| !sets_only_unchecked_directive(setting)) {
         return true;
     }
     let commands = commands.split_whitespace().collect::<Vec<_>>().join(" ");
     // In the Redis protocol (RESP), each word is preceded by its length, so `set` follows `$3`.
-    CHANGING.iter().any(|command| commands.contains(command)) || commands.contains("config $3 set")
+    CONFIG_CHANGING_COMMANDS.iter().any(|command| commands.contains(command)) || commands.contains("config $3 set")
 }
 
 /// Returns true if the text after `config set` sets a single directive that no rule reads.
-pub(crate) fn is_unrelated(config_set_arguments: &str) -> bool {
+pub(crate) fn sets_only_unchecked_directive(config_set_arguments: &str) -> bool {
     let command = config_set_arguments.split(['\n', ';', '|', '&', ')']).next().unwrap_or_default();
     let words = command.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_.".contains(letter)));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    matches!(words.as_slice(), [name] | [name, _] if UNRELATED.iter().any(|directive| directive.eq_ignore_ascii_case(name)))
+    matches!(words.as_slice(), [name] | [name, _] if UNCHECKED_DIRECTIVES.iter().any(|directive| directive.eq_ignore_ascii_case(name)))
 }
 
 #[cfg(test)]
@@ -185,18 +192,21 @@ mod tests {
     fn client_without_a_command_argument_reads_stdin() {
         for words in [&[][..], &["-h", "x", "-p", "6379"], &["--raw"], &["-a", "pw", "--no-auth-warning"], &["--pipe"]]
         {
-            assert!(reads_commands(words), "{words:?}");
+            assert!(reads_commands_from_stdin(words), "{words:?}");
         }
         for words in [&["ping"][..], &["-h", "x", "ping"], &["-a", "pw", "info", "memory"]] {
-            assert!(!reads_commands(words), "{words:?}");
+            assert!(!reads_commands_from_stdin(words), "{words:?}");
         }
     }
 
     #[test]
     fn recognises_a_command_among_unknown_arguments() {
-        let unknown = || Text::any(Needs::Budget);
-        let changes =
-            |words: Vec<Text>| may_change_by_words(&Call::program([vec!["redis-cli".into()], words].concat()));
+        let unknown = || PartialText::fully_unknown(Needs::Budget);
+        let changes = |words: Vec<PartialText>| {
+            partly_known_command_may_change_config(&ExpandedCommand::from_manifest_words(
+                [vec!["redis-cli".into()], words].concat(),
+            ))
+        };
         assert!(!changes(vec!["-a".into(), unknown(), "ping".into()]));
         assert!(!changes(vec!["-h".into(), unknown(), "set".into(), "a".into(), unknown()]));
         assert!(!changes(vec!["config".into(), "get".into(), unknown()]));
@@ -216,10 +226,10 @@ mod tests {
     fn commands_that_change_a_server_are_recognised() {
         for commands in ["CONFIG SET maxmemory 1gb", "ping\nconfig  set save ''", "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n"]
         {
-            assert!(may_change(commands), "{commands}");
+            assert!(commands_may_change_config(commands), "{commands}");
         }
-        assert!(may_change("config set timeout 0 maxmemory 1gb"));
-        assert!(may_change("config set timeout 0; redis-cli config set maxmemory 1gb"));
+        assert!(commands_may_change_config("config set timeout 0 maxmemory 1gb"));
+        assert!(commands_may_change_config("config set timeout 0; redis-cli config set maxmemory 1gb"));
         for commands in [
             "ping",
             "CONFIG GET maxmemory",
@@ -227,7 +237,7 @@ mod tests {
             "config set notify-keyspace-events Ex",
             "CONFIG SET notify-keyspace-events ''\nCONFIG SET timeout 0",
         ] {
-            assert!(!may_change(commands), "{commands}");
+            assert!(!commands_may_change_config(commands), "{commands}");
         }
     }
 }

@@ -3,22 +3,22 @@
 use std::sync::Arc;
 
 use crate::needs::Needs;
-use crate::shell::text::{Piece, Shape, Text, Unknown};
+use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 
 /// The content of a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Content {
+pub(crate) struct FileContent {
     /// The container path of the mounted file, such as a ConfigMap key, that this content begins with unchanged.
     pub(crate) origin: Option<Arc<str>>,
     /// The number of bytes at the start of the first segment that come from the mounted file `origin`.
     pub(crate) origin_bytes: usize,
-    parts: Vec<Part>,
+    parts: Vec<FileSegment>,
 }
 
 /// A segment of a file's text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Part {
-    pub(crate) text: Text,
+pub(crate) struct FileSegment {
+    pub(crate) text: PartialText,
     /// True if the segment exists on every execution path of the script.
     pub(crate) is_certain: bool,
 }
@@ -26,104 +26,106 @@ pub(crate) struct Part {
 /// One line of a file. Every line but the first starts with the line break that precedes it.
 #[derive(PartialEq, Eq)]
 struct FileLine {
-    text: Text,
+    text: PartialText,
     /// True if the line exists on every execution path of the script.
     is_certain: bool,
 }
 
-impl Content {
+impl FileContent {
     /// Creates the content of a file that is mounted at `path` from an object such as a ConfigMap.
-    pub(crate) fn of_object(path: &str, text: Text) -> Self {
-        let origin_bytes = text.size();
+    pub(crate) fn from_mounted_file(path: &str, text: PartialText) -> Self {
+        let origin_bytes = text.size_in_bytes();
         Self { origin: Some(path.into()), origin_bytes, ..Self::from(text) }
     }
 
     /// Returns the segments of the file, in order.
-    pub(crate) fn parts(&self) -> &[Part] {
+    pub(crate) fn segments(&self) -> &[FileSegment] {
         &self.parts
     }
 
     /// Returns the file's text; `None` if a segment exists on only some execution paths.
-    pub(crate) fn text(&self) -> Option<Text> {
-        let mut whole = Text::default();
+    pub(crate) fn text_if_certain(&self) -> Option<PartialText> {
+        let mut whole = PartialText::default();
         for part in &self.parts {
             if !part.is_certain {
                 return None;
             }
-            whole.push(&part.text);
+            whole.push_text(&part.text);
         }
         Some(whole)
     }
 
     /// Returns the file's text, or an unknown text if a segment exists on only some execution paths.
-    pub(crate) fn text_or_unknown(&self, path: &str) -> Text {
-        self.text().unwrap_or_else(|| Text::any(Needs::branch("writes {}").with(path)))
+    pub(crate) fn text_or_unknown(&self, path: &str) -> PartialText {
+        self.text_if_certain().unwrap_or_else(|| PartialText::fully_unknown(Needs::branch("writes {}").with(path)))
     }
 
     /// Returns the bytes of memory that the file's text occupies.
-    pub(crate) fn size(&self) -> usize {
-        self.parts.iter().map(|part| part.text.size()).sum()
+    pub(crate) fn size_in_bytes(&self) -> usize {
+        self.parts.iter().map(|part| part.text.size_in_bytes()).sum()
     }
 
     /// Returns the bytes that an append must copy first, because the last segment is shared with a clone.
-    pub(crate) fn copied_by_append(&self) -> usize {
-        self.parts.last().map_or(0, |last| last.text.copied_by_change())
+    pub(crate) fn bytes_copied_on_append(&self) -> usize {
+        self.parts.last().map_or(0, |last| last.text.copy_on_write_bytes())
     }
 
     /// Appends text to the file.
-    pub(crate) fn append(&mut self, text: &Text) {
+    pub(crate) fn append(&mut self, text: &PartialText) {
         if text.is_empty() {
             return;
         }
         match self.parts.last_mut() {
-            Some(last) if last.is_certain => last.text.push(text),
+            Some(last) if last.is_certain => last.text.push_text(text),
             // The new text continues a line that may not exist, so the whole content becomes unknown.
-            Some(_) if !text.known_start().starts_with('\n') => {
-                *self = Self::from(Text::any(Needs::branch("writes a line")));
+            Some(_) if !text.known_prefix().starts_with('\n') => {
+                *self = Self::from(PartialText::fully_unknown(Needs::branch("writes a line")));
             }
-            _ => self.parts.push(Part { text: text.clone(), is_certain: true }),
+            _ => self.parts.push(FileSegment { text: text.clone(), is_certain: true }),
         }
     }
 
     /// Applies `change`, which must treat each line independently, to every segment. The line break that starts a later
     /// segment ends the previous line, so `change` does not receive that line break.
-    pub(crate) fn map_lines(&self, change: impl Fn(&Text) -> Text) -> Self {
+    pub(crate) fn map_lines(&self, change: impl Fn(&PartialText) -> PartialText) -> Self {
         let mut changed = Self::default();
         for (index, part) in self.parts.iter().enumerate() {
-            let mut text = Text::default();
-            let after_line_break = if index > 0 { part.text.without_first_newline() } else { None };
+            let mut text = PartialText::default();
+            let after_line_break = if index > 0 { part.text.strip_leading_newline() } else { None };
             match after_line_break {
                 Some(rest) => {
                     text.push_str("\n");
-                    text.push(&change(&rest));
+                    text.push_text(&change(&rest));
                 }
                 None => text = change(&part.text),
             }
-            changed.parts.push(Part { text, is_certain: part.is_certain });
+            changed.parts.push(FileSegment { text, is_certain: part.is_certain });
         }
         changed
     }
 
     /// Returns the content with each unknown value assumed to contain no line break, if `is_one_line` returns true for
     /// the start of the value's line.
-    pub(crate) fn with_whole_lines(&self, is_one_line: impl Fn(&str) -> bool) -> Self {
+    pub(crate) fn with_unknown_values_as_single_line(&self, is_one_line: impl Fn(&str) -> bool) -> Self {
         let mut whole = self.clone();
         for part in &mut whole.parts {
-            let (mut text, mut start) = (Text::default(), "");
+            let (mut text, mut start) = (PartialText::default(), "");
             for piece in part.text.pieces() {
                 match piece {
-                    Piece::Known(known) => {
+                    TextPiece::Known(known) => {
                         if text.is_empty() || known.contains('\n') {
                             start = known.rsplit('\n').next().unwrap_or_default();
                         }
                         text.push_str(known);
                     }
-                    Piece::Unknown(unknown)
-                        if unknown.shape == Shape::Any && start.trim_start().contains(' ') && is_one_line(start) =>
+                    TextPiece::Unknown(unknown)
+                        if unknown.shape == TextShape::Any
+                            && start.trim_start().contains(' ')
+                            && is_one_line(start) =>
                     {
-                        text.push(&Unknown::new(Shape::Line, unknown.needs.clone()).into());
+                        text.push_text(&UnknownPiece::new(TextShape::Line, unknown.needs.clone()).into());
                     }
-                    Piece::Unknown(_) => text.push_piece(piece),
+                    TextPiece::Unknown(_) => text.push_piece(piece),
                 }
             }
             part.text = text;
@@ -134,7 +136,7 @@ impl Content {
     /// Joins the contents that a file has on two branches. Common lines at the start and end stay, and the lines
     /// between them become uncertain. The result may have extra empty lines, which are harmless. Returns `None` unless
     /// the contents differ by whole lines.
-    pub(crate) fn join(&self, other: &Self) -> Option<Self> {
+    pub(crate) fn join_branches_by_line(&self, other: &Self) -> Option<Self> {
         if self == other {
             return Some(self.clone());
         }
@@ -143,23 +145,24 @@ impl Content {
             joined.origin.clone_from(&self.origin);
             joined.origin_bytes = self.origin_bytes;
         }
-        let (mut own_lines, mut other_lines) = (lines_of(&self.parts)?, lines_of(&other.parts)?);
+        let (mut own_lines, mut other_lines) = (split_into_lines(&self.parts)?, split_into_lines(&other.parts)?);
         if own_lines == other_lines {
             return None;
         }
-        if own_lines.first().zip(other_lines.first()).and_then(join_lines).is_none() {
+        if own_lines.first().zip(other_lines.first()).and_then(join_matching_lines).is_none() {
             // One file's first line may match a later line of the other file, which starts with a line break.
-            begin_with_break(&mut own_lines);
-            begin_with_break(&mut other_lines);
+            prepend_empty_line(&mut own_lines);
+            prepend_empty_line(&mut other_lines);
         }
         // Matching last lines are kept for the common suffix, so that a later append continues a certain line.
-        let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_lines).is_some();
+        let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_matching_lines).is_some();
         let max_prefix_len = (own_lines.len().min(other_lines.len()).saturating_sub(usize::from(has_same_end))).max(1);
         let start: Vec<FileLine> =
-            own_lines.iter().zip(&other_lines).take(max_prefix_len).map_while(join_lines).collect();
+            own_lines.iter().zip(&other_lines).take(max_prefix_len).map_while(join_matching_lines).collect();
         own_lines.drain(..start.len());
         other_lines.drain(..start.len());
-        let end: Vec<FileLine> = own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_lines).collect();
+        let end: Vec<FileLine> =
+            own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_matching_lines).collect();
         own_lines.truncate(own_lines.len() - end.len());
         other_lines.truncate(other_lines.len() - end.len());
         for line in start {
@@ -174,21 +177,21 @@ impl Content {
         Some(joined)
     }
 
-    fn push_line(&mut self, mut line: Text, is_certain: bool) {
-        if !self.parts.is_empty() && !line.known_start().starts_with('\n') {
+    fn push_line(&mut self, mut line: PartialText, is_certain: bool) {
+        if !self.parts.is_empty() && !line.known_prefix().starts_with('\n') {
             // A file's first line has no leading line break, and needs one when it follows lines of the other file.
-            let rest = std::mem::replace(&mut line, Text::from("\n"));
-            line.push(&rest);
+            let rest = std::mem::replace(&mut line, PartialText::from("\n"));
+            line.push_text(&rest);
         }
         match self.parts.last_mut() {
-            Some(last) if last.is_certain == is_certain => last.text.push(&line),
-            _ => self.parts.push(Part { text: line, is_certain }),
+            Some(last) if last.is_certain == is_certain => last.text.push_text(&line),
+            _ => self.parts.push(FileSegment { text: line, is_certain }),
         }
     }
 }
 
-impl From<Text> for Content {
-    fn from(text: Text) -> Self {
+impl From<PartialText> for FileContent {
+    fn from(text: PartialText) -> Self {
         let mut content = Self::default();
         content.append(&text);
         content
@@ -196,37 +199,40 @@ impl From<Text> for Content {
 }
 
 /// Inserts an empty line before the first line.
-fn begin_with_break(lines: &mut Vec<FileLine>) {
+fn prepend_empty_line(lines: &mut Vec<FileLine>) {
     if let Some(first) = lines.first_mut() {
-        let text = std::mem::replace(&mut first.text, Text::from("\n"));
-        first.text.push(&text);
-        lines.insert(0, FileLine { text: Text::default(), is_certain: true });
+        let text = std::mem::replace(&mut first.text, PartialText::from("\n"));
+        first.text.push_text(&text);
+        lines.insert(0, FileLine { text: PartialText::default(), is_certain: true });
     }
 }
 
 /// Joins two lines that differ only in their unknown values; `None` if they differ in known text or in certainty.
-fn join_lines((first, second): (&FileLine, &FileLine)) -> Option<FileLine> {
+fn join_matching_lines((first, second): (&FileLine, &FileLine)) -> Option<FileLine> {
     if first.is_certain != second.is_certain {
         return None;
     }
-    let text = first.text.join_unknown(&second.text).or_else(|| first.text.join_values(&second.text))?;
+    let text = first
+        .text
+        .merge_if_known_pieces_match(&second.text)
+        .or_else(|| first.text.merge_lines_differing_in_unknown_value(&second.text))?;
     Some(FileLine { text, is_certain: first.is_certain })
 }
 
 /// Splits segments into lines; `None` if an unknown piece may contain line breaks. An empty file counts as one empty
 /// line, so that other lines can follow it.
-fn lines_of(segments: &[Part]) -> Option<Vec<FileLine>> {
+fn split_into_lines(segments: &[FileSegment]) -> Option<Vec<FileLine>> {
     if segments.is_empty() {
         return Some(vec![
-            FileLine { text: Text::default(), is_certain: true },
-            FileLine { text: Text::from("\n"), is_certain: true },
+            FileLine { text: PartialText::default(), is_certain: true },
+            FileLine { text: PartialText::from("\n"), is_certain: true },
         ]);
     }
     let mut lines = Vec::new();
     for segment in segments {
         // A later segment starts with a line break, so the empty text before that break is not a line.
-        let skipped = usize::from(!lines.is_empty() && segment.text.known_start().starts_with('\n'));
-        for text in segment.text.lines()?.into_iter().skip(skipped) {
+        let skipped = usize::from(!lines.is_empty() && segment.text.known_prefix().starts_with('\n'));
+        for text in segment.text.split_before_line_breaks()?.into_iter().skip(skipped) {
             lines.push(FileLine { text, is_certain: segment.is_certain });
         }
     }
@@ -237,49 +243,51 @@ fn lines_of(segments: &[Part]) -> Option<Vec<FileLine>> {
 mod tests {
     use super::*;
 
-    fn file(text: &str) -> Content {
-        Content::from(Text::from(text))
+    fn file(text: &str) -> FileContent {
+        FileContent::from(PartialText::from(text))
     }
 
     #[test]
     fn joins_lines_that_differ_only_in_unknown_values() {
         let line = |shape, end: &str| {
-            let mut line = Text::from("monitor m ");
-            line.push(&Unknown::new(shape, Needs::Budget).into());
+            let mut line = PartialText::from("monitor m ");
+            line.push_text(&UnknownPiece::new(shape, Needs::Budget).into());
             line.push_str(end);
-            Content::from(line)
+            FileContent::from(line)
         };
-        let joined = line(Shape::Word, " 6379 2\n").join(&line(Shape::Line, " 6379 2\n")).unwrap();
-        assert_eq!(joined, line(Shape::Line, " 6379 2\n"));
-        let joined = line(Shape::Word, " 6379 2\n").join(&line(Shape::Word, " 6379 3\n")).unwrap();
-        assert_eq!(joined.text(), None);
+        let joined =
+            line(TextShape::Word, " 6379 2\n").join_branches_by_line(&line(TextShape::Line, " 6379 2\n")).unwrap();
+        assert_eq!(joined, line(TextShape::Line, " 6379 2\n"));
+        let joined =
+            line(TextShape::Word, " 6379 2\n").join_branches_by_line(&line(TextShape::Word, " 6379 3\n")).unwrap();
+        assert_eq!(joined.text_if_certain(), None);
     }
 
     #[test]
     fn a_line_may_precede_all_of_another_file() {
-        let joined = file("a\n").join(&file("b\na\n")).unwrap();
+        let joined = file("a\n").join_branches_by_line(&file("b\na\n")).unwrap();
         let parts: Vec<(&str, bool)> =
-            joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();
+            joined.segments().iter().map(|part| (part.text.as_known_str().unwrap(), part.is_certain)).collect();
         assert_eq!(parts, [("", true), ("\nb", false), ("\na\n", true)]);
     }
 
     #[test]
     fn a_branch_that_begins_with_an_empty_line_leaves_the_end_certain() {
-        let mut joined = file("a\n\nb\n").join(&file("a\n")).unwrap();
-        joined.append(&Text::from("z\n"));
+        let mut joined = file("a\n\nb\n").join_branches_by_line(&file("a\n")).unwrap();
+        joined.append(&PartialText::from("z\n"));
         let parts: Vec<(&str, bool)> =
-            joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();
+            joined.segments().iter().map(|part| (part.text.as_known_str().unwrap(), part.is_certain)).collect();
         assert_eq!(parts, [("a", true), ("\n\nb", false), ("\nz\n", true)]);
     }
 
     #[test]
     fn lines_added_by_one_branch_are_uncertain() {
-        let joined = file("a\nb\nz\n").join(&file("a\nz\n")).unwrap();
+        let joined = file("a\nb\nz\n").join_branches_by_line(&file("a\nz\n")).unwrap();
         let parts: Vec<(&str, bool)> =
-            joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();
+            joined.segments().iter().map(|part| (part.text.as_known_str().unwrap(), part.is_certain)).collect();
         assert_eq!(parts, [("a", true), ("\nb", false), ("\nz\n", true)]);
-        assert_eq!(joined.text(), None);
-        let joined = file("a").join(&file("a\nb\n")).unwrap();
-        assert_eq!(joined.parts().len(), 2);
+        assert_eq!(joined.text_if_certain(), None);
+        let joined = file("a").join_branches_by_line(&file("a\nb\n")).unwrap();
+        assert_eq!(joined.segments().len(), 2);
     }
 }

@@ -1,50 +1,55 @@
 //! The effects of `cp`, `mv`, `install`, `ln`, `rm`, `touch` and `mkdir` on a container's files.
 
-use super::call::Call;
-use super::content::Content;
-use super::copy::{Copy, IfThere};
+use super::call::ExpandedCommand;
+use super::content::FileContent;
+use super::copy::{CopyCommand, OverwriteMode};
 use super::interpreter::Interpreter;
-use super::names::is_folder;
-use super::paths::{Path, absolute};
-use super::state::{State, Status};
-use super::world::AtPath;
+use super::names::guess_is_folder_from_extension;
+use super::paths::{ResolvedPath, resolve_absolute_path};
+use super::state::{ExitStatus, ShellState};
+use super::world::PathEntry;
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 impl Interpreter<'_> {
-    pub(super) fn run_copy(&mut self, program: &str, call: &Call, mut state: State) -> State {
-        let copy = Copy::read(program, call.arguments());
-        if copy.is_none() || ['r', 'R', 'a'].into_iter().any(|letter| has_option(call, letter)) {
+    pub(super) fn run_copy_or_move(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
+        let copy = CopyCommand::parse_arguments(program, call.arguments());
+        if copy.is_none() || ['r', 'R', 'a'].into_iter().any(|letter| has_option_letter(call, letter)) {
             // A later command may read the copy of a folder, so the operands are recorded as read.
-            self.note_operands("", call, &state);
+            self.record_operands_as_inspected("", call, &state);
         }
         // With unknown options the target is uncertain: the last word may be the written file or a folder.
-        let Some(copy) = copy else { return self.forget_words(program, call, state) };
-        let copy = self.with_contents(copy, &state);
-        state.status = Status::Success;
-        let makes_parents = program == "install" && has_option(call, 'D');
-        if let (true, Path::Known(target)) = (makes_parents, absolute(&copy.target, &state)) {
-            self.make_parents(&target, &mut state);
+        let Some(copy) = copy else { return self.mark_argument_paths_unknown(program, call, state) };
+        let copy = self.expand_folder_source_to_files(copy, &state);
+        state.status = ExitStatus::Success;
+        let makes_parents = program == "install" && has_option_letter(call, 'D');
+        if let (true, ResolvedPath::Known(target)) = (makes_parents, resolve_absolute_path(&copy.target, &state)) {
+            self.make_parent_folders(&target, &mut state);
         }
-        let folder = self.folder_of(&copy, &state);
+        let folder = self.look_up_target_folder(&copy, &state);
         for source in &copy.sources {
             match folder {
-                Some(AtPath::Missing | AtPath::File(_)) => {
-                    state.status = Status::Failure;
+                Some(PathEntry::Missing | PathEntry::File(_)) => {
+                    state.status = ExitStatus::Failure;
                     continue;
                 }
-                Some(AtPath::Unknown(_)) if copy.is_move => {
-                    self.forget_target(source, &copy, &mut state);
+                Some(PathEntry::Unknown(_)) if copy.is_move => {
+                    self.mark_copy_target_unknown(source, &copy, &mut state);
                     continue;
                 }
                 _ => {}
             }
-            let Some(target) = self.target_of(source, &copy, &state) else {
-                self.forget_target(source, &copy, &mut state);
+            let Some(target) = self.resolve_copy_destination(source, &copy, &state) else {
+                self.mark_copy_target_unknown(source, &copy, &mut state);
                 continue;
             };
             let status = self.copy_file(source, &target, &copy, &mut state);
-            if status != Status::Success {
+            if status != ExitStatus::Success {
                 state.status = status;
             }
         }
@@ -52,148 +57,170 @@ impl Interpreter<'_> {
     }
 
     /// Rewrites `cp -r FOLDER/. TARGET` as a copy of each file in `FOLDER`, if `FOLDER` is a mount with known files.
-    fn with_contents(&self, copy: Copy, state: &State) -> Copy {
+    fn expand_folder_source_to_files(&self, copy: CopyCommand, state: &ShellState) -> CopyCommand {
         let [source] = copy.sources.as_slice() else { return copy };
-        let folder = source.known().and_then(|source| source.strip_suffix("/.")).filter(|_| copy.keeps_links);
-        let Some(Path::Known(folder)) = folder.map(|folder| absolute(&Text::from(folder), state)) else { return copy };
-        let Some(names) = self.world.list(&folder).filter(|_| self.world.is_given(&folder)) else { return copy };
-        let is_folder = matches!(absolute(&copy.target, state), Path::Known(target) if
-            matches!(state.files.look_up_path(&target, self.world), AtPath::Folder));
+        let folder = source.as_known_str().and_then(|source| source.strip_suffix("/.")).filter(|_| copy.keeps_links);
+        let Some(ResolvedPath::Known(folder)) =
+            folder.map(|folder| resolve_absolute_path(&PartialText::from(folder), state))
+        else {
+            return copy;
+        };
+        let Some(names) = self.world.list_folder(&folder).filter(|_| self.world.is_in_read_only_mount(&folder)) else {
+            return copy;
+        };
+        let is_folder = matches!(resolve_absolute_path(&copy.target, state), ResolvedPath::Known(target) if
+            matches!(state.files.look_up_path(&target, self.world), PathEntry::Folder));
         if !is_folder || names.is_empty() || names.iter().any(|name| name.contains('/')) {
             return copy;
         }
-        let sources = names.iter().map(|name| Text::from(format!("{folder}/{name}"))).collect();
+        let sources = names.iter().map(|name| PartialText::from(format!("{folder}/{name}"))).collect();
         // The symbolic links in the mount stay valid, because the files that they point to are copied too.
-        Copy { sources, into_folder: true, keeps_links: false, ..copy }
+        CopyCommand { sources, into_folder: true, keeps_links: false, ..copy }
     }
 
     /// Looks up the target of a copy that requires a folder (several sources, or `-t`); `None` for any other copy. The
     /// caller assumes that an unknown folder exists, because a server that reads the copies could not start otherwise.
-    fn folder_of(&self, copy: &Copy, state: &State) -> Option<AtPath> {
+    fn look_up_target_folder(&self, copy: &CopyCommand, state: &ShellState) -> Option<PathEntry> {
         if copy.sources.len() < 2 && !copy.into_folder {
             return None;
         }
-        match absolute(&copy.target, state) {
-            Path::Known(target) => Some(state.files.look_up_path(&target, self.world)),
-            Path::Unknown(needs) => Some(AtPath::Unknown(needs)),
+        match resolve_absolute_path(&copy.target, state) {
+            ResolvedPath::Known(target) => Some(state.files.look_up_path(&target, self.world)),
+            ResolvedPath::Unknown(needs) => Some(PathEntry::Unknown(needs)),
         }
     }
 
-    fn forget_known(&mut self, path: &str, reason: &'static str, state: &mut State) {
-        self.forget_file(&Path::Known(path.to_owned()), &Needs::thing(reason), state);
+    fn mark_path_unknown(&mut self, path: &str, reason: &'static str, state: &mut ShellState) {
+        self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &Needs::thing(reason), state);
     }
 
     /// Marks both possible destinations as unknown, for a copy whose target may be a file or a folder.
-    fn forget_target(&mut self, source: &Text, copy: &Copy, state: &mut State) {
-        state.status = Status::Unknown;
-        let target = absolute(&copy.target, state);
-        if let (Path::Known(target), Some(source)) = (&target, source.known()) {
+    fn mark_copy_target_unknown(&mut self, source: &PartialText, copy: &CopyCommand, state: &mut ShellState) {
+        state.status = ExitStatus::Unknown;
+        let target = resolve_absolute_path(&copy.target, state);
+        if let (ResolvedPath::Known(target), Some(source)) = (&target, source.as_known_str()) {
             let inside = format!("{target}/{}", super::names::base_name(source));
-            self.forget_file(&Path::Known(inside), &Needs::thing("a copy"), state);
+            self.mark_file_unknown(&ResolvedPath::Known(inside), &Needs::thing("a copy"), state);
         }
-        self.forget_file(&target, &Needs::thing("a copy"), state);
+        self.mark_file_unknown(&target, &Needs::thing("a copy"), state);
         if copy.is_move {
-            self.forget_file(&absolute(source, state), &Needs::thing("a move"), state);
+            self.mark_file_unknown(&resolve_absolute_path(source, state), &Needs::thing("a move"), state);
         }
     }
 
     /// Returns the path that `source` is copied to: the target, or a file in it if the target is a folder. Returns
     /// `None` if the path is unknown.
-    fn target_of(&self, source: &Text, copy: &Copy, state: &State) -> Option<String> {
-        let Path::Known(target) = absolute(&copy.target, state) else { return None };
+    fn resolve_copy_destination(&self, source: &PartialText, copy: &CopyCommand, state: &ShellState) -> Option<String> {
+        let ResolvedPath::Known(target) = resolve_absolute_path(&copy.target, state) else { return None };
         let is_folder = copy.into_folder
-            || copy.target.known().is_some_and(|word| {
+            || copy.target.as_known_str().is_some_and(|word| {
                 word.ends_with('/') || word == "." || word.ends_with("/.") || word.ends_with("/..")
             })
             || copy.sources.len() > 1
             || match state.files.look_up_path(&target, self.world) {
-                AtPath::Folder => true,
-                AtPath::File(_) | AtPath::Missing => false,
-                AtPath::Unknown(_) => is_folder(&target)?,
+                PathEntry::Folder => true,
+                PathEntry::File(_) | PathEntry::Missing => false,
+                PathEntry::Unknown(_) => guess_is_folder_from_extension(&target)?,
             };
         if !is_folder {
             return Some(target);
         }
-        let name = super::names::base_name(source.known()?.trim_end_matches('/'));
-        Some(super::paths::normalise(&format!("{target}/{name}")).into_owned())
+        let name = super::names::base_name(source.as_known_str()?.trim_end_matches('/'));
+        Some(super::paths::normalise_path(&format!("{target}/{name}")).into_owned())
     }
 
-    fn copy_file(&mut self, source: &Text, target: &str, copy: &Copy, state: &mut State) -> Status {
-        let Path::Known(from) = absolute(source, state) else {
-            self.copy_unknown(source, target, copy, state);
-            return Status::Unknown;
+    fn copy_file(
+        &mut self,
+        source: &PartialText,
+        target: &str,
+        copy: &CopyCommand,
+        state: &mut ShellState,
+    ) -> ExitStatus {
+        let ResolvedPath::Known(from) = resolve_absolute_path(source, state) else {
+            self.copy_from_unknown_path(source, target, copy, state);
+            return ExitStatus::Unknown;
         };
-        if copy.if_there == IfThere::Replaced {
-            state.files.unlink(target, self.world);
+        if copy.overwrite_mode == OverwriteMode::Replace {
+            state.files.remove_link_record(target, self.world);
         }
-        let is_itself = self.world.locate(&from) == self.world.locate(target);
+        let is_itself = self.world.locate_in_pod(&from) == self.world.locate_in_pod(target);
         let is_writable = state.files.can_write(target, self.world);
         if is_itself && copy.is_move {
-            return Status::Unknown; // Busybox accepts this silently; other programs fail.
+            return ExitStatus::Unknown; // Busybox accepts this silently; other programs fail.
         }
         if is_itself || is_writable == Some(false) {
-            return Status::Failure;
+            return ExitStatus::Failure;
         }
-        let source_entry = self.look(&from, state);
-        if matches!(copy.if_there, IfThere::Kept | IfThere::Updated) && self.keep_existing(target, copy, state) {
-            return Status::Success;
+        let source_entry = self.look_up_path_and_record_read(&from, state);
+        if matches!(copy.overwrite_mode, OverwriteMode::Keep | OverwriteMode::KeepUnlessOlder)
+            && self.keep_target_if_present(target, copy, state)
+        {
+            return ExitStatus::Success;
         }
         match source_entry {
-            AtPath::File(_) if copy.keeps_links && self.world.is_link(&from) => {
-                self.forget_known(target, "a copy of a link without its file", state);
-                Status::Success
+            PathEntry::File(_) if copy.keeps_links && self.world.is_mounted_symlink(&from) => {
+                self.mark_path_unknown(target, "a copy of a link without its file", state);
+                ExitStatus::Success
             }
             // The file is open for writing, so later writes go to the moved file.
-            AtPath::File(_) if copy.is_move && state.streams.is_written(&self.world.locate(&from)) => {
-                self.forget_known(target, "a move while it is written", state);
-                self.forget_known(&from, "a move while it is written", state);
-                Status::Unknown
+            PathEntry::File(_)
+                if copy.is_move && state.streams.is_open_for_writing(&self.world.locate_in_pod(&from)) =>
+            {
+                self.mark_path_unknown(target, "a move while it is written", state);
+                self.mark_path_unknown(&from, "a move while it is written", state);
+                ExitStatus::Unknown
             }
-            AtPath::File(content) => {
-                self.write(target, content, state);
+            PathEntry::File(content) => {
+                self.overwrite_file(target, content, state);
                 if is_writable.is_none() {
-                    return Status::Unknown;
+                    return ExitStatus::Unknown;
                 }
                 if copy.is_move {
-                    self.remove(&from, state);
+                    self.remove_file(&from, state);
                 }
-                Status::Success
+                ExitStatus::Success
             }
-            AtPath::Missing => Status::Failure,
-            AtPath::Folder => {
-                state.files.forget_below(target, &Needs::thing("a copy of a folder"), self.world);
-                self.note_any();
+            PathEntry::Missing => ExitStatus::Failure,
+            PathEntry::Folder => {
+                state.files.mark_folder_contents_unknown(target, &Needs::thing("a copy of a folder"), self.world);
+                self.record_write_to_any_file();
                 // Copying a folder fails without `-r`, and so does moving a folder into itself.
-                Status::Unknown
+                ExitStatus::Unknown
             }
-            AtPath::Unknown(needs) => {
-                self.note_written(target);
-                state.files.forget(target, &needs, self.world);
+            PathEntry::Unknown(needs) => {
+                self.record_file_write(target);
+                state.files.mark_file_unknown(target, &needs, self.world);
                 if copy.is_move {
-                    self.forget_file(&Path::Known(from), &Needs::thing("a move that may fail"), state);
+                    self.mark_file_unknown(&ResolvedPath::Known(from), &Needs::thing("a move that may fail"), state);
                 }
-                Status::Unknown
+                ExitStatus::Unknown
             }
         }
     }
 
     /// Copies or moves a file whose path is unknown.
-    fn copy_unknown(&mut self, source: &Text, target: &str, copy: &Copy, state: &mut State) {
-        self.forget_known(target, "a copy of a file that is not known", state);
+    fn copy_from_unknown_path(
+        &mut self,
+        source: &PartialText,
+        target: &str,
+        copy: &CopyCommand,
+        state: &mut ShellState,
+    ) {
+        self.mark_path_unknown(target, "a copy of a file that is not known", state);
         if copy.is_move {
-            self.forget_file(&absolute(source, state), &Needs::thing("a move"), state);
+            self.mark_file_unknown(&resolve_absolute_path(source, state), &Needs::thing("a move"), state);
         }
     }
 
     /// Handles `cp -n` and `cp -u`. Returns true if the target exists or may exist; the target then stays unchanged or
     /// becomes unknown.
-    fn keep_existing(&mut self, target: &str, copy: &Copy, state: &mut State) -> bool {
-        self.note_made(target);
+    fn keep_target_if_present(&mut self, target: &str, copy: &CopyCommand, state: &mut ShellState) -> bool {
+        self.record_created_path(target);
         match state.files.look_up_path(target, self.world) {
-            AtPath::Missing => false,
-            AtPath::File(_) if copy.if_there == IfThere::Kept => true,
-            AtPath::File(_) | AtPath::Folder | AtPath::Unknown(_) => {
-                self.forget_known(target, "a copy that is made where there is none", state);
+            PathEntry::Missing => false,
+            PathEntry::File(_) if copy.overwrite_mode == OverwriteMode::Keep => true,
+            PathEntry::File(_) | PathEntry::Folder | PathEntry::Unknown(_) => {
+                self.mark_path_unknown(target, "a copy that is made where there is none", state);
                 true
             }
         }
@@ -201,162 +228,174 @@ impl Interpreter<'_> {
 
     /// Runs `ln`. A symbolic link to a read-only mounted file gets that file's content. A link to a writable file makes
     /// all writable files unknown, unless the link may be assumed to be a copy.
-    pub(super) fn run_link(&mut self, call: &Call, mut state: State) -> State {
-        let words: Vec<&Text> = call.arguments().iter().filter(|word| !word.known_start().starts_with('-')).collect();
+    pub(super) fn run_ln(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        let words: Vec<&PartialText> =
+            call.arguments().iter().filter(|word| !word.known_prefix().starts_with('-')).collect();
         if let [source, target] = words.as_slice()
-            && let Some(status) = self.link_as_copy(call, source, target, &mut state)
+            && let Some(status) = self.simulate_symlink_as_copy(call, source, target, &mut state)
         {
-            return State { status, ..state };
+            return ShellState { status, ..state };
         }
         if let [source, target] = words.as_slice()
-            && source.known().is_some_and(|source| source.starts_with('/'))
-            && let (Path::Known(from), Path::Known(to)) = (absolute(source, &state), absolute(target, &state))
-            && self.world.is_given(&from)
-            && let AtPath::File(content) = self.look(&from, &state)
-            && is_folder(&to) == Some(false)
-            && has_option(call, 's')
+            && source.as_known_str().is_some_and(|source| source.starts_with('/'))
+            && let (ResolvedPath::Known(from), ResolvedPath::Known(to)) =
+                (resolve_absolute_path(source, &state), resolve_absolute_path(target, &state))
+            && self.world.is_in_read_only_mount(&from)
+            && let PathEntry::File(content) = self.look_up_path_and_record_read(&from, &state)
+            && guess_is_folder_from_extension(&to) == Some(false)
+            && has_option_letter(call, 's')
         {
             match state.files.look_up_path(&to, self.world) {
-                AtPath::File(_) | AtPath::Folder if !has_option(call, 'f') => {
-                    return State { status: Status::Failure, ..state };
+                PathEntry::File(_) | PathEntry::Folder if !has_option_letter(call, 'f') => {
+                    return ShellState { status: ExitStatus::Failure, ..state };
                 }
-                AtPath::Unknown(_) if !has_option(call, 'f') => {
-                    self.forget_file(&Path::Known(to), &Needs::thing("`ln` without `-f`"), &mut state);
-                    return State { status: Status::Unknown, ..state };
+                PathEntry::Unknown(_) if !has_option_letter(call, 'f') => {
+                    self.mark_file_unknown(&ResolvedPath::Known(to), &Needs::thing("`ln` without `-f`"), &mut state);
+                    return ShellState { status: ExitStatus::Unknown, ..state };
                 }
                 _ => {}
             }
-            self.note_written(&to);
-            state.files.unlink(&to, self.world);
+            self.record_file_write(&to);
+            state.files.remove_link_record(&to, self.world);
             let is_writable = state.files.can_write(&to, self.world);
-            state.files.link(&to, content, self.world);
-            return State { status: Status::of(is_writable), ..state };
+            state.files.create_read_only_link(&to, content, self.world);
+            return ShellState { status: ExitStatus::from_success(is_writable), ..state };
         }
-        self.note_operands("", call, &state);
+        self.record_operands_as_inspected("", call, &state);
         // A link gives a file two names, and a write to one name changes the other, so writable files become unknown.
-        state.files.spoil_all(&Needs::thing("a link"));
-        self.note_any();
-        State { status: Status::Unknown, ..state }
+        state.files.mark_all_permanently_unknown(&Needs::thing("a link"));
+        self.record_write_to_any_file();
+        ShellState { status: ExitStatus::Unknown, ..state }
     }
 
     /// Simulates `ln -s` by copying the known source file to the link's path; `None` if that cannot be assumed.
-    fn link_as_copy(&mut self, call: &Call, source: &Text, target: &Text, state: &mut State) -> Option<Status> {
-        if !has_option(call, 's') || !self.world.assumes_link_is_copy() {
+    fn simulate_symlink_as_copy(
+        &mut self,
+        call: &ExpandedCommand,
+        source: &PartialText,
+        target: &PartialText,
+        state: &mut ShellState,
+    ) -> Option<ExitStatus> {
+        if !has_option_letter(call, 's') || !self.world.treats_symlink_as_copy() {
             return None;
         }
-        let Path::Known(to) = absolute(target, state) else { return None };
-        let is_free = has_option(call, 'f') || matches!(state.files.look_up_path(&to, self.world), AtPath::Missing);
-        if !is_free || is_folder(&to) != Some(false) {
+        let ResolvedPath::Known(to) = resolve_absolute_path(target, state) else { return None };
+        let is_free =
+            has_option_letter(call, 'f') || matches!(state.files.look_up_path(&to, self.world), PathEntry::Missing);
+        if !is_free || guess_is_folder_from_extension(&to) != Some(false) {
             return None;
         }
         // A relative symbolic link is resolved from the folder that contains the link.
-        let source = source.known()?;
+        let source = source.as_known_str()?;
         let folder = if source.starts_with('/') { "" } else { to.rsplit_once('/')?.0 };
-        let Path::Known(from) = absolute(&Text::from(format!("{folder}/{source}")), state) else { return None };
-        let AtPath::File(content) = self.look(&from, state) else { return None };
-        self.note_written(&to);
-        state.files.write(&to, content, self.world);
-        Some(Status::of(state.files.can_write(&to, self.world)))
+        let ResolvedPath::Known(from) = resolve_absolute_path(&PartialText::from(format!("{folder}/{source}")), state)
+        else {
+            return None;
+        };
+        let PathEntry::File(content) = self.look_up_path_and_record_read(&from, state) else { return None };
+        self.record_file_write(&to);
+        state.files.write_file(&to, content, self.world);
+        Some(ExitStatus::from_success(state.files.can_write(&to, self.world)))
     }
 
-    pub(super) fn run_remove(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
-        let removes_folders = call.arguments().iter().any(may_take_folders);
-        let is_forced = call.arguments().iter().any(is_forced);
+    pub(super) fn run_rm(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
+        let removes_folders = call.arguments().iter().any(may_be_recursive_option);
+        let is_forced = call.arguments().iter().any(is_force_option);
         for word in call.arguments() {
-            if word.known_start().starts_with('-') {
+            if word.known_prefix().starts_with('-') {
                 continue;
             }
-            let path = absolute(word, &state);
-            let Path::Known(path) = &path else {
-                self.forget_file(&path, &Needs::thing("`rm`"), &mut state);
-                state.status = Status::Unknown;
+            let path = resolve_absolute_path(word, &state);
+            let ResolvedPath::Known(path) = &path else {
+                self.mark_file_unknown(&path, &Needs::thing("`rm`"), &mut state);
+                state.status = ExitStatus::Unknown;
                 continue;
             };
             let entry = state.files.look_up_path(path, self.world);
-            if !matches!(entry, AtPath::Missing) && self.world.is_writable(path) != Some(true) {
-                state.status = Status::Unknown;
+            if !matches!(entry, PathEntry::Missing) && self.world.is_writable(path) != Some(true) {
+                state.status = ExitStatus::Unknown;
             }
-            if matches!(entry, AtPath::Folder) && !removes_folders {
-                state.status = Status::Failure;
+            if matches!(entry, PathEntry::Folder) && !removes_folders {
+                state.status = ExitStatus::Failure;
                 continue;
             }
-            if matches!(entry, AtPath::Missing) {
-                state.status = if is_forced { state.status } else { Status::Failure };
+            if matches!(entry, PathEntry::Missing) {
+                state.status = if is_forced { state.status } else { ExitStatus::Failure };
                 continue;
             }
-            if !matches!(entry, AtPath::File(_)) {
+            if !matches!(entry, PathEntry::File(_)) {
                 // The exit status depends on whether the path exists, with or without `-f`.
-                state.status = Status::Unknown;
-                state.files.forget_below(path, &Needs::thing("`rm`"), self.world);
-                self.note_any();
+                state.status = ExitStatus::Unknown;
+                state.files.mark_folder_contents_unknown(path, &Needs::thing("`rm`"), self.world);
+                self.record_write_to_any_file();
             }
-            self.remove(path, &mut state);
+            self.remove_file(path, &mut state);
         }
         state
     }
 
-    pub(super) fn run_touch(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
+    pub(super) fn run_touch(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
         for word in call.arguments() {
-            let Path::Known(path) = absolute(word, &state) else {
-                state.status = Status::Unknown;
+            let ResolvedPath::Known(path) = resolve_absolute_path(word, &state) else {
+                state.status = ExitStatus::Unknown;
                 continue;
             };
             let is_writable = state.files.can_write(&path, self.world);
             if is_writable != Some(true) {
-                state.status = if is_writable.is_some() { Status::Failure } else { Status::Unknown };
+                state.status = if is_writable.is_some() { ExitStatus::Failure } else { ExitStatus::Unknown };
             }
-            self.note_made(&path);
-            if matches!(state.files.look_up_path(&path, self.world), AtPath::Missing) {
-                self.write(&path, Content::default(), &mut state);
+            self.record_created_path(&path);
+            if matches!(state.files.look_up_path(&path, self.world), PathEntry::Missing) {
+                self.overwrite_file(&path, FileContent::default(), &mut state);
             }
         }
         state
     }
 
-    pub(super) fn run_make_folder(&mut self, call: &Call, mut state: State) -> State {
-        state.status = Status::Success;
+    pub(super) fn run_mkdir(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        state.status = ExitStatus::Success;
         let mut is_option_value = false;
-        let makes_parents = call.arguments().iter().any(|word| matches!(word.known(), Some("-p" | "--parents")));
+        let makes_parents = call.arguments().iter().any(|word| matches!(word.as_known_str(), Some("-p" | "--parents")));
         for word in call.arguments() {
             if std::mem::take(&mut is_option_value) {
                 continue;
             }
-            if word.known_start().starts_with('-') {
-                is_option_value = matches!(word.known(), Some("-m" | "--mode"));
-                if !matches!(word.known(), Some("-p" | "--parents")) {
-                    state.status = Status::Unknown;
+            if word.known_prefix().starts_with('-') {
+                is_option_value = matches!(word.as_known_str(), Some("-m" | "--mode"));
+                if !matches!(word.as_known_str(), Some("-p" | "--parents")) {
+                    state.status = ExitStatus::Unknown;
                 }
                 continue;
             }
-            match absolute(word, &state) {
-                Path::Known(path) => {
-                    self.note_made(&path);
+            match resolve_absolute_path(word, &state) {
+                ResolvedPath::Known(path) => {
+                    self.record_created_path(&path);
                     if makes_parents {
-                        self.make_parents(&path, &mut state);
+                        self.make_parent_folders(&path, &mut state);
                     }
-                    if state.files.has_folder(&path, self.world) == Some(true) {
+                    if state.files.parent_folder_exists(&path, self.world) == Some(true) {
                         state.files.make_folder(&path, self.world);
                     }
-                    if !matches!(state.files.look_up_path(&path, self.world), AtPath::Folder) {
-                        state.status = Status::Unknown;
+                    if !matches!(state.files.look_up_path(&path, self.world), PathEntry::Folder) {
+                        state.status = ExitStatus::Unknown;
                     }
                 }
-                Path::Unknown(_) => state.status = Status::Unknown,
+                ResolvedPath::Unknown(_) => state.status = ExitStatus::Unknown,
             }
         }
         if !makes_parents {
-            state.status = Status::Unknown;
+            state.status = ExitStatus::Unknown;
         }
         state
     }
 
     /// Creates each parent folder of `path` that is missing or unknown.
-    fn make_parents(&mut self, path: &str, state: &mut State) {
+    fn make_parent_folders(&mut self, path: &str, state: &mut ShellState) {
         for (index, _) in path.match_indices('/').skip(1) {
             let folder = path.get(..index).unwrap_or_default();
-            if matches!(state.files.look_up_path(folder, self.world), AtPath::Missing | AtPath::Unknown(_)) {
+            if matches!(state.files.look_up_path(folder, self.world), PathEntry::Missing | PathEntry::Unknown(_)) {
                 state.files.make_folder(folder, self.world);
             }
         }
@@ -364,18 +403,18 @@ impl Interpreter<'_> {
 }
 
 /// Returns true if an argument of `rm` is `-f` or `--force`, which ignores missing files.
-fn is_forced(word: &Text) -> bool {
-    word.known()
+fn is_force_option(word: &PartialText) -> bool {
+    word.as_known_str()
         .is_some_and(|word| word == "--force" || word.starts_with('-') && !word.starts_with("--") && word.contains('f'))
 }
 
 /// Returns true if an argument of `rm` may be an option that removes folders, such as `-r` or `-d`.
-fn may_take_folders(word: &Text) -> bool {
-    let start = word.known_start();
-    start.starts_with('-') && (word.known().is_none() || start.contains(['r', 'R', 'd']) && start != "--force")
+fn may_be_recursive_option(word: &PartialText) -> bool {
+    let start = word.known_prefix();
+    start.starts_with('-') && (word.as_known_str().is_none() || start.contains(['r', 'R', 'd']) && start != "--force")
 }
 
 /// Returns true if any option of the command contains `letter`.
-fn has_option(call: &Call, letter: char) -> bool {
-    call.arguments().iter().map(Text::known_start).any(|start| start.starts_with('-') && start.contains(letter))
+fn has_option_letter(call: &ExpandedCommand, letter: char) -> bool {
+    call.arguments().iter().map(PartialText::known_prefix).any(|start| start.starts_with('-') && start.contains(letter))
 }

@@ -1,47 +1,47 @@
 //! Parses the arguments of `cp`, `mv` and `install`.
 
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// The treatment of a file that already exists at the target of a copy.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum IfThere {
-    Written,
+pub(super) enum OverwriteMode {
+    WriteInPlace,
     /// The existing file is kept (`cp -n`).
-    Kept,
+    Keep,
     /// The existing file is kept unless it is older than the source (`cp -u`).
-    Updated,
+    KeepUnlessOlder,
     /// A new file replaces the existing one, which matters if the existing file is a link.
-    Replaced,
+    Replace,
 }
 
 /// A parsed `cp`, `mv` or `install` command.
-pub(super) struct Copy {
-    pub(super) sources: Vec<Text>,
-    pub(super) target: Text,
+pub(super) struct CopyCommand {
+    pub(super) sources: Vec<PartialText>,
+    pub(super) target: PartialText,
     /// True if the target must be a folder, as with `-t`.
     pub(super) into_folder: bool,
     pub(super) is_move: bool,
-    pub(super) if_there: IfThere,
+    pub(super) overwrite_mode: OverwriteMode,
     /// True if a symbolic link is copied as a link and not followed.
     pub(super) keeps_links: bool,
 }
 
-impl Copy {
+impl CopyCommand {
     /// Parses the arguments of `cp`, `mv` or `install`; `None` if an option is unsupported or an operand is missing.
-    pub(super) fn read(program: &str, arguments: &[Text]) -> Option<Self> {
+    pub(super) fn parse_arguments(program: &str, arguments: &[PartialText]) -> Option<Self> {
         let mut copy = Self {
             sources: Vec::new(),
-            target: Text::default(),
+            target: PartialText::default(),
             into_folder: false,
             is_move: program == "mv",
-            if_there: if program == "cp" { IfThere::Written } else { IfThere::Replaced },
+            overwrite_mode: if program == "cp" { OverwriteMode::WriteInPlace } else { OverwriteMode::Replace },
             keeps_links: false,
         };
         let mut follows_links = false;
-        let mut paths: Vec<Text> = Vec::new();
+        let mut paths: Vec<PartialText> = Vec::new();
         let mut words = arguments.iter();
         while let Some(text) = words.next() {
-            let Some(word) = text.known() else {
+            let Some(word) = text.as_known_str() else {
                 paths.push(text.clone());
                 continue;
             };
@@ -51,20 +51,23 @@ impl Copy {
                     copy.target = words.next()?.clone();
                     copy.into_folder = true;
                 }
-                "-n" | "--no-clobber" => copy.if_there = IfThere::Kept,
+                "-n" | "--no-clobber" => copy.overwrite_mode = OverwriteMode::Keep,
                 "-m" | "-o" | "-g" if program == "install" => drop(words.next()?),
-                "--force" => copy.if_there = IfThere::Replaced,
+                "--force" => copy.overwrite_mode = OverwriteMode::Replace,
                 "--verbose" => {}
-                word if is_letters(word, "pvDT") && program == "install" => {}
-                word if is_letters(word, "fpvaLHPRrTd") && program != "install" => {
+                word if is_option_with_only_letters(word, "pvDT") && program == "install" => {}
+                word if is_option_with_only_letters(word, "fpvaLHPRrTd") && program != "install" => {
                     if word.contains('f') {
-                        copy.if_there = IfThere::Replaced;
+                        copy.overwrite_mode = OverwriteMode::Replace;
                     }
                     copy.keeps_links |= word.contains(['a', 'R', 'r', 'P', 'd']);
                     follows_links |= word.contains(['L', 'H']);
                 }
-                word if program == "cp" && (is_letters(word, "npvL") || is_letters(word, "upvL")) => {
-                    copy.if_there = if word.contains('n') { IfThere::Kept } else { IfThere::Updated };
+                word if program == "cp"
+                    && (is_option_with_only_letters(word, "npvL") || is_option_with_only_letters(word, "upvL")) =>
+                {
+                    copy.overwrite_mode =
+                        if word.contains('n') { OverwriteMode::Keep } else { OverwriteMode::KeepUnlessOlder };
                     follows_links |= word.contains('L');
                 }
                 word if word.starts_with("--preserve") => {}
@@ -86,6 +89,6 @@ impl Copy {
 }
 
 /// Returns true if `word` is a short option that consists only of `letters`.
-fn is_letters(word: &str, letters: &str) -> bool {
+fn is_option_with_only_letters(word: &str, letters: &str) -> bool {
     word.strip_prefix('-').is_some_and(|word| !word.is_empty() && word.chars().all(|letter| letters.contains(letter)))
 }

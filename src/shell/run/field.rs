@@ -2,25 +2,25 @@
 
 use std::sync::Arc;
 
-use crate::shell::text::{Shape, Text, Unknown};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 
 /// One or more arguments of a command, after expansion and field splitting.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Field {
-    One(Text),
+pub(crate) enum ExpandedField {
+    Single(PartialText),
     /// Words that are either all present or all absent.
-    Maybe(Arc<[Text]>),
+    Optional(Arc<[PartialText]>),
     /// Any number of words, each of which the `Unknown` describes.
-    Any(Unknown),
+    UnknownWords(UnknownPiece),
 }
 
-impl Field {
+impl ExpandedField {
     /// Returns the `Shape`, that is, the class of possible characters, that covers every word of the field.
-    pub(super) fn shape(&self) -> Shape {
+    pub(super) fn widest_word_shape(&self) -> TextShape {
         match self {
-            Self::One(text) => text.shape(),
-            Self::Maybe(words) => words.iter().map(Text::shape).max().unwrap_or(Shape::Word),
-            Self::Any(unknown) => unknown.shape,
+            Self::Single(text) => text.overall_shape(),
+            Self::Optional(words) => words.iter().map(PartialText::overall_shape).max().unwrap_or(TextShape::Word),
+            Self::UnknownWords(unknown) => unknown.shape,
         }
     }
 }

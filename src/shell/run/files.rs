@@ -2,53 +2,53 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::content::Content;
-use super::shared::{ENTRY, differing};
-use super::world::{AtPath, World};
+use super::content::FileContent;
+use super::shared::{MAP_ENTRY_BYTES, list_differing_keys};
+use super::world::{ContainerAtStartup, PathEntry};
 use crate::needs::Needs;
 
 /// The changes that scripts made to a container's files. Paths are absolute and normalised.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Files {
-    changed: BTreeMap<String, Change>,
+pub(crate) struct ContainerFiles {
+    changed: BTreeMap<String, PathChange>,
     /// The reason why every writable file that is not in `changed` is unknown; `None` if those files are unchanged.
-    clobbered: Option<Needs>,
+    unknown_writes: Option<Needs>,
     /// The files that a concurrent command writes. They stay unknown even after the script overwrites them.
-    spoiled: BTreeSet<String>,
+    permanently_unknown: BTreeSet<String>,
     /// The reason why all writable files stay unknown even after the script overwrites them.
-    all_spoiled: Option<Needs>,
+    all_permanently_unknown: Option<Needs>,
     /// The locations of symbolic links to read-only files. A write through such a link fails.
     links: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Change {
-    Written(Content),
+pub(crate) enum PathChange {
+    Written(FileContent),
     Removed,
     Folder,
     Unknown(Needs),
 }
 
-impl Change {
-    fn weight(&self) -> usize {
-        if let Self::Written(content) = self { size_of_val(content.parts()) } else { 0 }
+impl PathChange {
+    fn clone_size_in_bytes(&self) -> usize {
+        if let Self::Written(content) = self { size_of_val(content.segments()) } else { 0 }
     }
 }
 
-impl Files {
+impl ContainerFiles {
     /// Returns the file or folder that is currently at `path`.
-    pub(crate) fn look_up_path(&self, path: &str, world: &dyn World) -> AtPath {
-        match self.changed.get(&world.locate(path)) {
-            Some(Change::Written(content)) => return AtPath::File(content.clone()),
-            Some(Change::Removed) => return AtPath::Missing,
-            Some(Change::Folder) => return AtPath::Folder,
-            Some(Change::Unknown(needs)) => return AtPath::Unknown(needs.clone()),
+    pub(crate) fn look_up_path(&self, path: &str, world: &dyn ContainerAtStartup) -> PathEntry {
+        match self.changed.get(&world.locate_in_pod(path)) {
+            Some(PathChange::Written(content)) => return PathEntry::File(content.clone()),
+            Some(PathChange::Removed) => return PathEntry::Missing,
+            Some(PathChange::Folder) => return PathEntry::Folder,
+            Some(PathChange::Unknown(needs)) => return PathEntry::Unknown(needs.clone()),
             None => {}
         }
-        match (&self.clobbered, world.look_up_path(path)) {
-            (None, seen) | (Some(_), seen @ AtPath::Folder) => seen,
+        match (&self.unknown_writes, world.look_up_path(path)) {
+            (None, seen) | (Some(_), seen @ PathEntry::Folder) => seen,
             (Some(needs), _) if world.is_writable(path) != Some(false) => {
-                AtPath::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
+                PathEntry::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
             }
             (Some(_), seen) => seen,
         }
@@ -56,195 +56,197 @@ impl Files {
 
     /// Returns the file or folder at `path`, moving out any written content. The caller edits the content and writes it
     /// back.
-    pub(crate) fn take(&mut self, path: &str, world: &dyn World) -> AtPath {
-        match self.changed.get_mut(&world.locate(path)) {
-            Some(Change::Written(content)) => AtPath::File(std::mem::take(content)),
+    pub(crate) fn take_entry_for_editing(&mut self, path: &str, world: &dyn ContainerAtStartup) -> PathEntry {
+        match self.changed.get_mut(&world.locate_in_pod(path)) {
+            Some(PathChange::Written(content)) => PathEntry::File(std::mem::take(content)),
             _ => self.look_up_path(path, world),
         }
     }
 
     /// Replaces the content of the file at `path`.
-    pub(crate) fn write(&mut self, path: &str, content: Content, world: &dyn World) {
-        self.change(path, Change::Written(content), world);
+    pub(crate) fn write_file(&mut self, path: &str, content: FileContent, world: &dyn ContainerAtStartup) {
+        self.record_change(path, PathChange::Written(content), world);
     }
 
     /// Creates a symbolic link at `path` to a read-only file with the given content.
-    pub(crate) fn link(&mut self, path: &str, content: Content, world: &dyn World) {
+    pub(crate) fn create_read_only_link(&mut self, path: &str, content: FileContent, world: &dyn ContainerAtStartup) {
         let is_made = self.can_write(path, world) == Some(true);
-        self.write(path, content, world);
+        self.write_file(path, content, world);
         if is_made {
-            self.links.insert(world.locate(path));
+            self.links.insert(world.locate_in_pod(path));
         }
     }
 
     /// Stops treating `path` as a symbolic link, because another file replaces the link.
-    pub(crate) fn unlink(&mut self, path: &str, world: &dyn World) {
+    pub(crate) fn remove_link_record(&mut self, path: &str, world: &dyn ContainerAtStartup) {
         if !self.links.is_empty() {
-            self.links.remove(&world.locate(path));
+            self.links.remove(&world.locate_in_pod(path));
         }
     }
 
     /// Removes a file, or a folder that a script created. A folder that existed at the container's start may be a
     /// mount, which cannot be removed, so that folder becomes unknown.
-    pub(crate) fn remove(&mut self, path: &str, world: &dyn World) {
-        self.unlink(path, world);
+    pub(crate) fn remove_path(&mut self, path: &str, world: &dyn ContainerAtStartup) {
+        self.remove_link_record(path, world);
         let change = match world.look_up_path(path) {
-            AtPath::Folder => Change::Unknown(Needs::answer("whether {} can be removed").with(path)),
-            _ => Change::Removed,
+            PathEntry::Folder => PathChange::Unknown(Needs::answer("whether {} can be removed").with(path)),
+            _ => PathChange::Removed,
         };
-        self.change(path, change, world);
+        self.record_change(path, change, world);
     }
 
-    fn change(&mut self, path: &str, change: Change, world: &dyn World) {
+    fn record_change(&mut self, path: &str, change: PathChange, world: &dyn ContainerAtStartup) {
         let is_writable = self.can_write(path, world);
         if is_writable == Some(false) {
             return;
         }
-        let location = world.locate(path);
-        let unknown_reason: Option<Needs> = if self.spoiled.contains(&location) {
+        let location = world.locate_in_pod(path);
+        let unknown_reason: Option<Needs> = if self.permanently_unknown.contains(&location) {
             Some(Needs::thing("a command that runs at the same time"))
         } else if is_writable.is_none() {
             Some(Needs::answer("whether {} can be written").with(path))
         } else {
-            self.all_spoiled.clone()
+            self.all_permanently_unknown.clone()
         };
-        self.changed.insert(location, unknown_reason.map_or(change, Change::Unknown));
+        self.changed.insert(location, unknown_reason.map_or(change, PathChange::Unknown));
     }
 
     /// Marks a file as unknown from now on, even if the script overwrites it.
-    pub(crate) fn spoil(&mut self, path: &str, needs: &Needs, world: &dyn World) {
-        self.forget(path, needs, world);
-        self.spoiled.insert(world.locate(path));
+    pub(crate) fn mark_permanently_unknown(&mut self, path: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
+        self.mark_file_unknown(path, needs, world);
+        self.permanently_unknown.insert(world.locate_in_pod(path));
     }
 
     /// Marks all writable files as unknown from now on, even if the script overwrites them.
-    pub(crate) fn spoil_all(&mut self, needs: &Needs) {
-        self.forget_all(needs);
-        self.all_spoiled = Some(needs.clone());
+    pub(crate) fn mark_all_permanently_unknown(&mut self, needs: &Needs) {
+        self.mark_writable_files_unknown(needs);
+        self.all_permanently_unknown = Some(needs.clone());
     }
 
     /// Creates a folder at `path`, if the path is writable and no script has put anything there.
-    pub(crate) fn make_folder(&mut self, path: &str, world: &dyn World) {
-        let location = world.locate(path);
-        let is_free = matches!(self.changed.get(&location), None | Some(Change::Removed));
+    pub(crate) fn make_folder(&mut self, path: &str, world: &dyn ContainerAtStartup) {
+        let location = world.locate_in_pod(path);
+        let is_free = matches!(self.changed.get(&location), None | Some(PathChange::Removed));
         if is_free && world.is_writable(path) == Some(true) {
-            self.changed.insert(location, Change::Folder);
+            self.changed.insert(location, PathChange::Folder);
         }
     }
 
     /// Returns `Some(true)` if `path` is writable and its parent folder exists; `None` if that is unknown.
-    pub(crate) fn can_write(&self, path: &str, world: &dyn World) -> Option<bool> {
-        if !self.links.is_empty() && self.links.contains(&world.locate(path)) {
+    pub(crate) fn can_write(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
+        if !self.links.is_empty() && self.links.contains(&world.locate_in_pod(path)) {
             return Some(false);
         }
-        match self.has_folder(path, world) {
+        match self.parent_folder_exists(path, world) {
             Some(true) => world.is_writable(path),
             other => other,
         }
     }
 
     /// Returns `Some(true)` if the parent folder of `path` exists; `None` if that is unknown.
-    pub(crate) fn has_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
+    pub(crate) fn parent_folder_exists(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
         let folder = path.rsplit_once('/').map_or("/", |(folder, _)| folder);
         if folder.is_empty() { Some(true) } else { self.is_folder(folder, world) }
     }
 
     /// Returns `Some(true)` if `path` is a folder. An unknown path is assumed to be a folder, because a server could
     /// not otherwise read the files that a script writes there.
-    pub(crate) fn is_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
+    pub(crate) fn is_folder(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
         match self.look_up_path(path, world) {
-            AtPath::Missing | AtPath::File(_) => Some(false),
+            PathEntry::Missing | PathEntry::File(_) => Some(false),
             // The path was missing at the container's start, but a command may have created it since.
-            AtPath::Unknown(_) if matches!(world.look_up_path(path), AtPath::Missing) => None,
-            AtPath::Folder | AtPath::Unknown(_) => Some(true),
+            PathEntry::Unknown(_) if matches!(world.look_up_path(path), PathEntry::Missing) => None,
+            PathEntry::Folder | PathEntry::Unknown(_) => Some(true),
         }
     }
 
     /// Marks a writable file as unknown. A folder stays a folder.
-    pub(crate) fn forget(&mut self, path: &str, needs: &Needs, world: &dyn World) {
-        self.unlink(path, world);
-        if world.is_writable(path) != Some(false) && !matches!(self.look_up_path(path, world), AtPath::Folder) {
-            self.changed.insert(world.locate(path), Change::Unknown(needs.clone()));
+    pub(crate) fn mark_file_unknown(&mut self, path: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
+        self.remove_link_record(path, world);
+        if world.is_writable(path) != Some(false) && !matches!(self.look_up_path(path, world), PathEntry::Folder) {
+            self.changed.insert(world.locate_in_pod(path), PathChange::Unknown(needs.clone()));
         }
     }
 
     /// Marks all writable files as unknown. Folders stay folders.
-    pub(crate) fn forget_all(&mut self, needs: &Needs) {
-        self.changed.retain(|_, change| matches!(change, Change::Folder));
+    pub(crate) fn mark_writable_files_unknown(&mut self, needs: &Needs) {
+        self.changed.retain(|_, change| matches!(change, PathChange::Folder));
         self.links.clear();
-        self.clobbered = Some(needs.clone());
+        self.unknown_writes = Some(needs.clone());
     }
 
     /// Marks all files under `folder` as unknown.
-    pub(crate) fn forget_below(&mut self, folder: &str, needs: &Needs, world: &dyn World) {
+    pub(crate) fn mark_folder_contents_unknown(&mut self, folder: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
         // The folder's initial files are not listed, so every writable file without a change elsewhere becomes unknown.
-        let below = format!("{}/", world.locate(folder).trim_end_matches('/'));
+        let below = format!("{}/", world.locate_in_pod(folder).trim_end_matches('/'));
         self.changed.retain(|location, _| !location.starts_with(&below));
-        self.clobbered = Some(needs.clone());
+        self.unknown_writes = Some(needs.clone());
     }
 
     /// Returns the cause of changes that may have put any file or link at any path; `None` if all changes are known.
-    pub(crate) fn unknown_changes(&self) -> Option<&Needs> {
-        self.all_spoiled.as_ref().or(self.clobbered.as_ref())
+    pub(crate) fn cause_of_unknown_changes(&self) -> Option<&Needs> {
+        self.all_permanently_unknown.as_ref().or(self.unknown_writes.as_ref())
     }
 
     /// Returns the bytes that a clone of the recorded changes allocates. Clones share the text of the files.
-    pub(crate) fn weight(&self) -> usize {
-        let changed = self.changed.iter().map(|(path, change)| ENTRY + path.len() + change.weight());
-        changed.sum::<usize>() + ENTRY * (self.spoiled.len() + self.links.len())
+    pub(crate) fn clone_size_in_bytes(&self) -> usize {
+        let changed =
+            self.changed.iter().map(|(path, change)| MAP_ENTRY_BYTES + path.len() + change.clone_size_in_bytes());
+        changed.sum::<usize>() + MAP_ENTRY_BYTES * (self.permanently_unknown.len() + self.links.len())
     }
 
     /// Joins these files with the files of another execution path, keeping only what is true on both paths.
-    pub(crate) fn join(&mut self, other: &Self, world: &dyn World) {
+    pub(crate) fn join_with_other_branch(&mut self, other: &Self, world: &dyn ContainerAtStartup) {
         let mut joined = Vec::new();
-        for path in differing(&self.changed, &other.changed) {
-            let change = match (self.change_at(path, world), other.change_at(path, world)) {
-                (Some(first), Some(second)) => join_changes(path, &first, &second, world),
-                _ => unknown(path),
+        for path in list_differing_keys(&self.changed, &other.changed) {
+            let change = match (self.find_change_at_location(path, world), other.find_change_at_location(path, world)) {
+                (Some(first), Some(second)) => join_branch_changes(path, &first, &second, world),
+                _ => make_branch_dependent_change(path),
             };
             joined.push((path.clone(), change));
         }
         self.changed.extend(joined);
         // A path that is a read-only link on only one branch is writable on the other, so it becomes unknown.
         for location in self.links.symmetric_difference(&other.links) {
-            self.changed.insert(location.clone(), unknown(location));
+            self.changed.insert(location.clone(), make_branch_dependent_change(location));
         }
         self.links.retain(|location| other.links.contains(location));
-        self.clobbered = self.clobbered.take().or_else(|| other.clobbered.clone());
-        self.spoiled.extend(other.spoiled.iter().cloned());
-        self.all_spoiled = self.all_spoiled.take().or_else(|| other.all_spoiled.clone());
+        self.unknown_writes = self.unknown_writes.take().or_else(|| other.unknown_writes.clone());
+        self.permanently_unknown.extend(other.permanently_unknown.iter().cloned());
+        self.all_permanently_unknown =
+            self.all_permanently_unknown.take().or_else(|| other.all_permanently_unknown.clone());
     }
 
     /// Returns the current state of a location as a `PathChange`; `None` if the state is unknown.
-    fn change_at(&self, location: &str, world: &dyn World) -> Option<Change> {
+    fn find_change_at_location(&self, location: &str, world: &dyn ContainerAtStartup) -> Option<PathChange> {
         if let Some(change) = self.changed.get(location) {
             return Some(change.clone());
         }
-        if self.clobbered.is_some() {
+        if self.unknown_writes.is_some() {
             return None;
         }
-        match world.look_at_location(location) {
-            AtPath::File(content) => Some(Change::Written(content)),
-            AtPath::Missing => Some(Change::Removed),
-            AtPath::Folder => Some(Change::Folder),
-            AtPath::Unknown(_) => None,
+        match world.look_up_pod_location(location) {
+            PathEntry::File(content) => Some(PathChange::Written(content)),
+            PathEntry::Missing => Some(PathChange::Removed),
+            PathEntry::Folder => Some(PathChange::Folder),
+            PathEntry::Unknown(_) => None,
         }
     }
 
     /// Returns the locations of the files in volumes to which a script wrote content.
-    pub(crate) fn written_in_volumes(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn list_written_volume_files(&self) -> impl Iterator<Item = &str> {
         let in_volumes = self.changed.iter().filter(|(location, _)| !location.starts_with('/'));
-        in_volumes.filter(|(_, change)| matches!(change, Change::Written(_))).map(|(location, _)| location.as_str())
+        in_volumes.filter(|(_, change)| matches!(change, PathChange::Written(_))).map(|(location, _)| location.as_str())
     }
 
     /// Returns true if no script has written `path`, removed it or made it unknown.
-    pub(crate) fn is_untouched(&self, path: &str, world: &dyn World) -> bool {
-        !self.changed.contains_key(&world.locate(path))
+    pub(crate) fn is_path_unchanged_by_scripts(&self, path: &str, world: &dyn ContainerAtStartup) -> bool {
+        !self.changed.contains_key(&world.locate_in_pod(path))
     }
 
     /// Copies from `earlier_files` the changes in the volumes that the container does not mount and so could not
     /// modify.
-    pub(crate) fn keep_others(&mut self, earlier_files: &Self, mounted_volumes: &[&str]) {
+    pub(crate) fn restore_unmounted_volumes(&mut self, earlier_files: &Self, mounted_volumes: &[&str]) {
         for (location, change) in &earlier_files.changed {
             if location.split_once(':').is_some_and(|(volume, _)| !mounted_volumes.contains(&volume)) {
                 self.changed.insert(location.clone(), change.clone());
@@ -253,54 +255,65 @@ impl Files {
     }
 
     /// Records that no file or folder exists at `path`.
-    pub(crate) fn lack(&mut self, path: &str, world: &dyn World) {
-        self.changed.insert(world.locate(path), Change::Removed);
+    pub(crate) fn mark_path_missing(&mut self, path: &str, world: &dyn ContainerAtStartup) {
+        self.changed.insert(world.locate_in_pod(path), PathChange::Removed);
     }
 
     /// Discards all changes except those in volumes, which later containers can see. The location of a file in a volume
     /// does not start with `/`. The other files in volumes are unknown to later containers anyway.
-    pub(crate) fn keep_volumes(&mut self) {
+    pub(crate) fn retain_only_volume_files(&mut self) {
         for link in std::mem::take(&mut self.links) {
-            self.changed.insert(link, Change::Unknown(Needs::answer("what a link leads to in another container")));
+            self.changed.insert(link, PathChange::Unknown(Needs::answer("what a link leads to in another container")));
         }
         self.changed.retain(|location, _| !location.starts_with('/'));
-        self.clobbered = None;
-        self.spoiled.clear();
-        self.all_spoiled = None;
+        self.unknown_writes = None;
+        self.permanently_unknown.clear();
+        self.all_permanently_unknown = None;
     }
 }
 
 /// Returns the change that makes a file unknown because two branches left it different.
-fn unknown(location: &str) -> Change {
+fn make_branch_dependent_change(location: &str) -> PathChange {
     let place = match location.split_once(':') {
         Some((volume, inner)) if !location.starts_with('/') => format!("{inner} in volume {volume}"),
         _ => location.to_owned(),
     };
-    Change::Unknown(Needs::branch("writes {}").with(place))
+    PathChange::Unknown(Needs::branch("writes {}").with(place))
 }
 
-fn join_changes(path: &str, first: &Change, second: &Change, world: &dyn World) -> Change {
+fn join_branch_changes(
+    path: &str,
+    first: &PathChange,
+    second: &PathChange,
+    world: &dyn ContainerAtStartup,
+) -> PathChange {
     match (first, second) {
         _ if first == second => first.clone(),
-        (Change::Written(first), Change::Written(second)) if !world.meter().keep(first.size() + second.size()) => {
-            unknown(path)
+        (PathChange::Written(first), PathChange::Written(second))
+            if !world.budget_meter().keep(first.size_in_bytes() + second.size_in_bytes()) =>
+        {
+            make_branch_dependent_change(path)
         }
-        (Change::Written(first), Change::Written(second)) => {
-            join_contents(first, second, world).map_or_else(|| unknown(path), Change::Written)
-        }
-        (Change::Unknown(needs), _) | (_, Change::Unknown(needs)) => Change::Unknown(needs.clone()),
-        _ => unknown(path),
+        (PathChange::Written(first), PathChange::Written(second)) => join_branch_contents(first, second, world)
+            .map_or_else(|| make_branch_dependent_change(path), PathChange::Written),
+        (PathChange::Unknown(needs), _) | (_, PathChange::Unknown(needs)) => PathChange::Unknown(needs.clone()),
+        _ => make_branch_dependent_change(path),
     }
 }
 
 /// Joins a file's contents from two branches line by line. If that fails, retries with the assumption that an unknown
 /// password or address contains no line break.
-fn join_contents(first: &Content, second: &Content, world: &dyn World) -> Option<Content> {
-    if let Some(joined) = first.join(second) {
+fn join_branch_contents(
+    first: &FileContent,
+    second: &FileContent,
+    world: &dyn ContainerAtStartup,
+) -> Option<FileContent> {
+    if let Some(joined) = first.join_branches_by_line(second) {
         return Some(joined);
     }
-    world.meter().lend(first.size() + second.size()).then_some(())?;
-    let [first, second] =
-        [first, second].map(|content| content.with_whole_lines(|start| world.assumes_one_line(start)));
-    first.join(&second)
+    world.budget_meter().lend(first.size_in_bytes() + second.size_in_bytes()).then_some(())?;
+    let [first, second] = [first, second].map(|content| {
+        content.with_unknown_values_as_single_line(|start| world.assumes_value_has_no_line_break(start))
+    });
+    first.join_branches_by_line(&second)
 }

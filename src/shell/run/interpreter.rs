@@ -5,16 +5,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::breadth::Paths;
-use super::call::Call;
-use super::names::mentions_server;
-use super::start::Outcome;
-use super::state::{State, Status};
-use super::world::World;
+use super::breadth::ExecutionPathLimit;
+use super::call::ExpandedCommand;
+use super::names::mentions_server_program;
+use super::start::ScriptOutcome;
+use super::state::{ExitStatus, ShellState};
+use super::world::ContainerAtStartup;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::parse::{Parsed, parse_within};
-use crate::shell::syntax::{Command, CommandKind, List};
+use crate::shell::parse::{ParsedScript, parse_with_memory_limit};
+use crate::shell::syntax::{CommandKind, CommandList, ShellCommand};
 
 /// The fixed work that every command charges to the budget.
 const WORK_OF_COMMAND: usize = 2000;
@@ -25,141 +25,141 @@ const MAX_DEPTH: usize = 40;
 
 /// Runs the scripts of one container.
 pub(crate) struct Interpreter<'w> {
-    pub(super) world: &'w dyn World,
+    pub(super) world: &'w dyn ContainerAtStartup,
     pub(super) dialect: Dialect,
-    pub(super) outcome: Outcome,
-    pub(super) frames: Vec<Frame>,
+    pub(super) outcome: ScriptOutcome,
+    pub(super) frames: Vec<JumpTarget>,
     /// The number of outermost frames that are the container's main process: shells that replaced each other with
     /// `exec`. If one of those shells fails, the container fails.
-    pub(super) own: usize,
+    pub(super) main_process_frames: usize,
     /// The current and the maximum number of separate execution paths.
-    pub(super) paths: Paths,
+    pub(super) path_limit: ExecutionPathLimit,
     /// The number of enclosing conditions, such as the test of an `if`. `set -e` ignores a failure inside a condition.
-    pub(super) conditions: usize,
+    pub(super) condition_depth: usize,
     /// True if shells disagree on whether `set -e` applies to the current command.
-    pub(super) unsure: bool,
+    pub(super) is_errexit_uncertain: bool,
     /// The number of background jobs that enclose the current command.
-    pub(super) beside: usize,
+    pub(super) background_depth: usize,
     /// True if the current program has read from a standard input that other commands share.
-    pub(super) reads_input: bool,
+    pub(super) has_read_shared_input: bool,
     /// The files that commands read and wrote, recorded to detect races between concurrent commands.
-    pub(super) touched: Touched,
+    pub(super) touched: TouchedFiles,
     /// The number of calls of `sleep` so far.
-    pub(super) sleeps: usize,
+    pub(super) sleep_count: usize,
     depth: usize,
     /// The number of function definitions so far. A function's body stays in memory after its script has ended.
-    functions: usize,
+    defined_function_count: usize,
 }
 
 /// A construct that `return`, `break`, `continue` or `exit` jumps out of, with the joined state of those jumps.
 #[derive(Debug)]
-pub(super) enum Frame {
+pub(super) enum JumpTarget {
     /// A function or a sourced script, which `return` leaves.
-    Function(Option<State>),
+    Function(Option<ShellState>),
     /// A loop, which is the target of `break` and `continue`.
-    Loop { broken: Option<State>, continued: Option<State> },
+    Loop { broken: Option<ShellState>, continued: Option<ShellState> },
     /// A subshell, which `exit` leaves.
-    Subshell(Option<State>),
+    Subshell(Option<ShellState>),
 }
 
 /// The paths of the files that commands read or wrote.
 #[derive(Debug, Clone, Default, Hash)]
-pub(crate) struct Touched {
+pub(crate) struct TouchedFiles {
     pub(super) read: BTreeSet<String>,
     pub(crate) written: BTreeSet<String>,
     /// True if a command may have written to arbitrary files.
-    pub(crate) any: bool,
+    pub(crate) may_write_any: bool,
 }
 
 impl<'w> Interpreter<'w> {
-    pub(crate) fn new(world: &'w dyn World) -> Self {
-        Self::with_paths(world, Paths::JOINED)
+    pub(crate) fn new(world: &'w dyn ContainerAtStartup) -> Self {
+        Self::with_path_limit(world, ExecutionPathLimit::JOINED)
     }
 
     /// Creates an interpreter that follows the branches of a script as separate execution paths, up to a limit.
-    pub(crate) fn apart(world: &'w dyn World) -> Self {
-        Self::with_paths(world, Paths::APART)
+    pub(crate) fn with_separate_execution_paths(world: &'w dyn ContainerAtStartup) -> Self {
+        Self::with_path_limit(world, ExecutionPathLimit::SEPARATE)
     }
 
-    fn with_paths(world: &'w dyn World, paths: Paths) -> Self {
+    fn with_path_limit(world: &'w dyn ContainerAtStartup, paths: ExecutionPathLimit) -> Self {
         Self {
             world,
             dialect: Dialect::Posix,
-            outcome: Outcome::default(),
+            outcome: ScriptOutcome::default(),
             frames: Vec::new(),
-            own: 1,
-            paths,
-            conditions: 0,
-            unsure: false,
-            beside: 0,
-            reads_input: false,
-            touched: Touched::default(),
-            sleeps: 0,
+            main_process_frames: 1,
+            path_limit: paths,
+            condition_depth: 0,
+            is_errexit_uncertain: false,
+            background_depth: 0,
+            has_read_shared_input: false,
+            touched: TouchedFiles::default(),
+            sleep_count: 0,
             depth: 0,
-            functions: 0,
+            defined_function_count: 0,
         }
     }
 
     /// Runs a container's command line. Returns the final state; `None` if the command never exits or always fails.
-    pub(crate) fn run_container(&mut self, call: Call, state: State) -> Option<State> {
+    pub(crate) fn run_container_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
         self.run_subshell(state, |runner, state| {
-            let end = runner.run_call(call, state)?;
-            runner.exit(end)
+            let end = runner.run_expanded_command(call, state)?;
+            runner.exit_current_shell(end)
         })
     }
 
     /// Runs a `postStart` hook, which is concurrent with the container, and returns the files that the hook touches.
-    pub(crate) fn run_hook(&mut self, call: Call, state: State) -> Touched {
-        let touched = self.run_aside(call, state);
-        if touched.any || !self.outcome.hidden.is_empty() || !self.outcome.programs.is_empty() {
-            self.change_server("postStart");
+    pub(crate) fn run_post_start_hook(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
+        let touched = self.run_alongside_server(call, state);
+        if touched.may_write_any || !self.outcome.unfollowed.is_empty() || !self.outcome.unknown_programs.is_empty() {
+            self.record_runtime_config_change("postStart");
         }
         touched
     }
 
     /// Runs a command concurrently with a server, and returns the files that the command touches.
-    pub(crate) fn run_aside(&mut self, call: Call, state: State) -> Touched {
-        self.beside += 1;
-        self.run_container(Call { is_exec: false, ..call }, state);
-        self.beside -= 1;
+    pub(crate) fn run_alongside_server(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
+        self.background_depth += 1;
+        self.run_container_command(ExpandedCommand { is_exec: false, ..call }, state);
+        self.background_depth -= 1;
         std::mem::take(&mut self.touched)
     }
 
     /// Returns the result of the run. `final_state` is `None` if the script never exits or always fails.
-    pub(crate) fn into_outcome(mut self, final_state: Option<State>) -> Outcome {
-        if self.is_exhausted() {
-            self.outcome.hide(Needs::Budget);
+    pub(crate) fn into_outcome(mut self, final_state: Option<ShellState>) -> ScriptOutcome {
+        if self.is_budget_exhausted() {
+            self.outcome.record_unfollowed_code(Needs::Budget);
         }
         self.outcome.files = final_state.map(|state| state.files);
         self.outcome
     }
 
     /// Parses `script` and passes the syntax tree to `run`. The tree's memory is charged to the budget.
-    pub(super) fn run_parsed<T>(
+    pub(super) fn parse_script_and_run<T>(
         &mut self,
         script: &str,
-        run: impl FnOnce(&mut Self, Parsed) -> Option<T>,
+        run: impl FnOnce(&mut Self, ParsedScript) -> Option<T>,
     ) -> Option<T> {
-        let meter = self.world.meter();
-        self.outcome.names_server = self.outcome.names_server || mentions_server(script);
+        let meter = self.world.budget_meter();
+        self.outcome.mentions_server = self.outcome.mentions_server || mentions_server_program(script);
         meter.work(WORK_OF_PARSING * script.len()).then_some(())?;
-        let parsed = parse_within(meter.room(), script, self.dialect);
-        let (size, functions) = (parsed.size, self.functions);
+        let parsed = parse_with_memory_limit(meter.room(), script, self.dialect);
+        let (size, functions) = (parsed.tree_bytes, self.defined_function_count);
         (meter.work(size) && meter.keep(size)).then_some(())?;
         let end = run(self, parsed);
-        if self.functions == functions {
+        if self.defined_function_count == functions {
             meter.give_back(size);
         }
         end
     }
 
     /// Calls `run` one nesting level deeper. At the depth limit, records the reason and ends the execution path.
-    pub(super) fn descend<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    pub(super) fn run_within_depth_limit<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
-            self.outcome.hide(
+            self.outcome.record_unfollowed_code(
                 Needs::thing("a start script that nests less than {} deep")
-                    .because("the start script is nested {} or more levels deep")
-                    .with_own(&MAX_DEPTH),
+                    .with_reason_clause("the start script is nested {} or more levels deep")
+                    .with_unredacted_name(&MAX_DEPTH),
             );
             return None;
         }
@@ -173,144 +173,156 @@ impl<'w> Interpreter<'w> {
     /// server outlive a subshell.
     pub(super) fn run_subshell(
         &mut self,
-        state: State,
-        run: impl FnOnce(&mut Self, State) -> Option<State>,
-    ) -> Option<State> {
-        self.frames.push(Frame::Subshell(None));
-        let end = self.descend(|runner| run(runner, state));
+        state: ShellState,
+        run: impl FnOnce(&mut Self, ShellState) -> Option<ShellState>,
+    ) -> Option<ShellState> {
+        self.frames.push(JumpTarget::Subshell(None));
+        let end = self.run_within_depth_limit(|runner| run(runner, state));
         match self.frames.pop() {
-            Some(Frame::Subshell(exited)) => self.join(end, exited),
+            Some(JumpTarget::Subshell(exited)) => self.join_states(end, exited),
             _ => end,
         }
     }
 
     /// Calls `run` in another process. If the process replaces the shell through `exec`, its failure is the shell's
     /// failure.
-    pub(super) fn run_process(
+    pub(super) fn run_in_new_process(
         &mut self,
         is_exec: bool,
-        state: State,
-        run: impl FnOnce(&mut Self, State) -> Option<State>,
-    ) -> Option<State> {
-        let outer_frames = self.own;
-        self.own += usize::from(is_exec && self.frames.len() == outer_frames);
+        state: ShellState,
+        run: impl FnOnce(&mut Self, ShellState) -> Option<ShellState>,
+    ) -> Option<ShellState> {
+        let outer_frames = self.main_process_frames;
+        self.main_process_frames += usize::from(is_exec && self.frames.len() == outer_frames);
         let end = self.run_subshell(state, run);
-        self.own = outer_frames;
+        self.main_process_frames = outer_frames;
         end
     }
 
     /// Copies the effects of a finished subshell to its parent: files, output, consumed input, exit status and a
     /// running server.
-    pub(super) fn leave_subshell(parent: &mut State, mut subshell: State) {
-        parent.streams.share_input(&subshell.streams);
+    pub(super) fn apply_subshell_effects(parent: &mut ShellState, mut subshell: ShellState) {
+        parent.streams.forget_stdin_if_read_by(&subshell.streams);
         parent.streams.captured = std::mem::take(&mut subshell.streams.captured);
         parent.files = subshell.files;
         parent.status = subshell.status;
         parent.has_server = subshell.has_server;
     }
 
-    pub(super) fn run_command(&mut self, command: &Command, mut state: State) -> Option<State> {
-        if !self.world.meter().work(WORK_OF_COMMAND) {
+    pub(super) fn run_command(&mut self, command: &ShellCommand, mut state: ShellState) -> Option<ShellState> {
+        if !self.world.budget_meter().work(WORK_OF_COMMAND) {
             return None;
         }
         if let CommandKind::Simple { .. } = command.kind {
-            let end = self.descend(|runner| {
-                runner.run_both_redirected(command, state, |runner, state| runner.run_simple(command, state))
+            let end = self.run_within_depth_limit(|runner| {
+                runner.run_with_ambiguous_ampersand_redirect(command, state, |runner, state| {
+                    runner.run_simple_command(command, state)
+                })
             });
-            return end.map(|end| self.mind_read_only(end));
+            return end.map(|end| self.report_read_only_assignment(end));
         }
         if let CommandKind::Function { name, body, .. } = &command.kind {
             // A later definition of a function replaces the earlier one on this execution path.
             state.functions.insert(name.clone(), Some(Arc::clone(body)));
-            self.functions += 1;
-            state.status = Status::Success;
+            self.defined_function_count += 1;
+            state.status = ExitStatus::Success;
             return Some(state);
         }
-        if self.dialect == Dialect::Posix && command.loses_redirects() {
-            self.outcome.hide(Needs::answer("where `sh` sends the output of `{ (…) > FILE; } > FILE`"));
+        if self.dialect == Dialect::Posix && command.loses_subshell_redirects_in_dash() {
+            self.outcome
+                .record_unfollowed_code(Needs::answer("where `sh` sends the output of `{ (…) > FILE; } > FILE`"));
         }
-        let end = self.run_both_redirected(command, state, |runner, state| {
-            runner.run_redirected(&command.redirects, state, Self::pass_refused, |runner, state| {
-                runner.descend(|runner| runner.run_compound(&command.kind, state))
-            })
+        let end = self.run_with_ambiguous_ampersand_redirect(command, state, |runner, state| {
+            runner.run_with_redirects(
+                &command.redirects,
+                state,
+                Self::handle_failed_redirect_of_compound,
+                |runner, state| {
+                    runner.run_within_depth_limit(|runner| runner.run_compound_command(&command.kind, state))
+                },
+            )
         });
-        end.map(|end| self.mind_read_only(end))
+        end.map(|end| self.report_read_only_assignment(end))
     }
 
     /// Marks the run as incomplete if the script assigned to a read-only variable, because shells differ in how they
     /// continue.
-    pub(super) fn mind_read_only(&mut self, mut state: State) -> State {
-        if std::mem::take(&mut state.is_refused) {
-            self.outcome.hide(
+    pub(super) fn report_read_only_assignment(&mut self, mut state: ShellState) -> ShellState {
+        if std::mem::take(&mut state.has_assigned_read_only) {
+            self.outcome.record_unfollowed_code(
                 Needs::thing("a start script that changes no read-only variable")
-                    .because("the start script changes a read-only variable"),
+                    .with_reason_clause("the start script changes a read-only variable"),
             );
         }
         state
     }
 
-    fn run_compound(&mut self, kind: &CommandKind, mut state: State) -> Option<State> {
+    fn run_compound_command(&mut self, kind: &CommandKind, mut state: ShellState) -> Option<ShellState> {
         match kind {
             CommandKind::Group(list) => self.run_list(list, state),
             CommandKind::Subshell(list) => {
-                let inner = self.fork(&state);
+                let inner = self.fork_state(&state);
                 let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner))?;
-                Self::leave_subshell(&mut state, end);
+                Self::apply_subshell_effects(&mut state, end);
                 Some(state)
             }
             CommandKind::If { branches, otherwise } => {
                 let ends = self.run_if(branches, otherwise.as_ref(), state);
-                self.join_all(ends)
+                self.join_all_states(ends)
             }
-            CommandKind::Loop { is_until, condition, body } => self.run_while(*is_until, condition, body, state),
-            CommandKind::For { name, words, body } => self.run_for(name, words.as_deref(), body, state),
+            CommandKind::Loop { is_until, condition, body } => {
+                self.run_while_or_until_loop(*is_until, condition, body, state)
+            }
+            CommandKind::For { name, words, body } => self.run_for_loop(name, words.as_deref(), body, state),
             CommandKind::ArithmeticFor { init, condition, step, body } => {
-                self.run_arithmetic_for([init, condition, step], body, state)
+                self.run_arithmetic_for_loop([init, condition, step], body, state)
             }
             CommandKind::Case { subject, arms } => {
                 let ends = self.run_case(subject, arms, state);
-                self.join_all(ends)
+                self.join_all_states(ends)
             }
-            CommandKind::Condition(words) => self.run_condition(words, state),
+            CommandKind::Condition(words) => self.run_double_bracket_test(words, state),
             CommandKind::Arithmetic(word) if self.dialect == Dialect::Posix => {
                 // dash parses `((…))` as two nested subshells, so the command may fail.
-                self.run_or_fail(state, |runner, state| runner.run_arithmetic(word, state))
+                self.run_possibly_missing_command(state, |runner, state| runner.run_arithmetic_command(word, state))
             }
-            CommandKind::Arithmetic(word) => self.run_arithmetic(word, state),
+            CommandKind::Arithmetic(word) => self.run_arithmetic_command(word, state),
             CommandKind::Declare { assignments, program, arguments } => {
                 for assignment in assignments {
-                    self.assign(assignment, &mut state)?;
+                    self.run_assignment(assignment, &mut state)?;
                 }
                 if self.may_lack_builtin(program) {
-                    return self.run_or_fail(state, |runner, state| runner.run_declare(program, arguments, state));
+                    return self.run_possibly_missing_command(state, |runner, state| {
+                        runner.run_declaration_builtin(program, arguments, state)
+                    });
                 }
-                self.run_declare(program, arguments, state)
+                self.run_declaration_builtin(program, arguments, state)
             }
             CommandKind::Simple { .. } | CommandKind::Function { .. } => Some(state),
         }
     }
 
     /// Runs a command list as a condition, in which `set -e` ignores failures.
-    pub(super) fn run_test(&mut self, list: &List, state: State) -> Option<State> {
-        self.conditions += 1;
+    pub(super) fn run_list_as_condition(&mut self, list: &CommandList, state: ShellState) -> Option<ShellState> {
+        self.condition_depth += 1;
         let end = self.run_list(list, state);
-        self.conditions -= 1;
+        self.condition_depth -= 1;
         end
     }
 
     /// Exits the current shell or subshell. Always returns `None`, because the execution path ends here.
-    pub(super) fn exit(&mut self, state: State) -> Option<State> {
-        let index = self.frames.iter().rposition(|frame| matches!(frame, Frame::Subshell(_)));
-        if index.is_some_and(|index| index < self.own) && state.status == Status::Failure {
+    pub(super) fn exit_current_shell(&mut self, state: ShellState) -> Option<ShellState> {
+        let index = self.frames.iter().rposition(|frame| matches!(frame, JumpTarget::Subshell(_)));
+        if index.is_some_and(|index| index < self.main_process_frames) && state.status == ExitStatus::Failure {
             // The state is discarded, because a container's files matter only if the container succeeds.
             return None;
         }
         if let Some(index) = index
-            && let Some(Frame::Subshell(exited)) = self.frames.get_mut(index)
+            && let Some(JumpTarget::Subshell(exited)) = self.frames.get_mut(index)
         {
             let before = exited.take();
-            let joined = self.join(before, Some(state));
-            if let Some(Frame::Subshell(exited)) = self.frames.get_mut(index) {
+            let joined = self.join_states(before, Some(state));
+            if let Some(JumpTarget::Subshell(exited)) = self.frames.get_mut(index) {
                 *exited = joined;
             }
         }

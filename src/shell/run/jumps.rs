@@ -1,60 +1,65 @@
 //! `return`, `break` and `continue`.
 
-use super::interpreter::{Frame, Interpreter};
-use super::state::{State, Status};
+use super::interpreter::{Interpreter, JumpTarget};
+use super::state::{ExitStatus, ShellState};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
 
 impl Interpreter<'_> {
     /// Runs `return`, which leaves a function or a sourced script. Anywhere else, `sh` exits and bash continues.
-    pub(super) fn jump_out_of_function(&mut self, state: State) -> Option<State> {
-        let is_inside = self.frames.iter().any(|frame| matches!(frame, Frame::Function(_)));
+    pub(super) fn jump_out_of_function(&mut self, state: ShellState) -> Option<ShellState> {
+        let is_inside = self.frames.iter().any(|frame| matches!(frame, JumpTarget::Function(_)));
         if !is_inside && self.dialect == Dialect::Bash {
-            return Some(State { status: Status::Failure, ..state });
+            return Some(ShellState { status: ExitStatus::Failure, ..state });
         }
         for index in (0..self.frames.len()).rev() {
             match self.frames.get_mut(index) {
-                Some(Frame::Function(returned)) => {
+                Some(JumpTarget::Function(returned)) => {
                     let before = returned.take();
-                    let joined = self.join(before, Some(state));
-                    if let Some(Frame::Function(returned)) = self.frames.get_mut(index) {
+                    let joined = self.join_states(before, Some(state));
+                    if let Some(JumpTarget::Function(returned)) = self.frames.get_mut(index) {
                         *returned = joined;
                     }
                     return None;
                 }
-                Some(Frame::Subshell(_)) | None => break,
-                Some(Frame::Loop { .. }) => {}
+                Some(JumpTarget::Subshell(_)) | None => break,
+                Some(JumpTarget::Loop { .. }) => {}
             }
         }
-        self.exit(state)
+        self.exit_current_shell(state)
     }
 
     /// Runs `break` or `continue` for the enclosing loop number `levels`; 1 is the innermost loop.
-    pub(super) fn jump_out_of_loop(&mut self, levels: usize, is_break: bool, mut state: State) -> Option<State> {
-        state.status = Status::Success;
+    pub(super) fn jump_out_of_loop(
+        &mut self,
+        levels: usize,
+        is_break: bool,
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        state.status = ExitStatus::Success;
         let mut levels = levels;
         for index in (0..self.frames.len()).rev() {
             match self.frames.get_mut(index) {
-                Some(Frame::Loop { broken, continued }) => {
+                Some(JumpTarget::Loop { broken, continued }) => {
                     levels = levels.saturating_sub(1);
                     if levels > 0 {
                         continue;
                     }
                     let before = if is_break { broken.take() } else { continued.take() };
-                    let joined = self.join(before, Some(state));
-                    if let Some(Frame::Loop { broken, continued }) = self.frames.get_mut(index) {
+                    let joined = self.join_states(before, Some(state));
+                    if let Some(JumpTarget::Loop { broken, continued }) = self.frames.get_mut(index) {
                         *(if is_break { broken } else { continued }) = joined;
                     }
                     return None;
                 }
                 // `break` and `continue` have no effect outside a loop. Shells disagree about a loop that encloses the
                 // current function or subshell.
-                Some(Frame::Function(_) | Frame::Subshell(_)) | None => {
-                    let is_in_loop = self.frames.iter().any(|frame| matches!(frame, Frame::Loop { .. }));
+                Some(JumpTarget::Function(_) | JumpTarget::Subshell(_)) | None => {
+                    let is_in_loop = self.frames.iter().any(|frame| matches!(frame, JumpTarget::Loop { .. }));
                     if is_in_loop {
-                        self.outcome.hide(
+                        self.outcome.record_unfollowed_code(
                             Needs::thing("a start script that breaks no loop from a function")
-                                .because("the start script breaks a loop from a function"),
+                                .with_reason_clause("the start script breaks a loop from a function"),
                         );
                         return None;
                     }

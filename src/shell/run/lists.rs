@@ -1,30 +1,30 @@
 //! Lists of commands: `a; b && c`.
 
-use super::interpreter::{Frame, Interpreter};
-use super::start::After;
-use super::state::{State, Status};
-use super::streams::Stream;
-use crate::shell::syntax::{Connector, Item, List, Pipeline};
+use super::interpreter::{Interpreter, JumpTarget};
+use super::start::AfterServerStart;
+use super::state::{ExitStatus, ShellState};
+use super::streams::ShellStream;
+use crate::shell::syntax::{AndOrList, CommandList, Connector, Pipeline};
 
 impl Interpreter<'_> {
     /// Runs commands in sequence. Returns the final state; `None` if no execution path reaches the end of the list.
-    pub(crate) fn run_list(&mut self, list: &List, state: State) -> Option<State> {
-        let ends = self.run_items(list, state);
-        self.join_all(ends)
+    pub(crate) fn run_list(&mut self, list: &CommandList, state: ShellState) -> Option<ShellState> {
+        let ends = self.run_list_items(list, state);
+        self.join_all_states(ends)
     }
 
     /// Runs commands in sequence, and returns the final state of each separate execution path.
-    pub(super) fn run_items(&mut self, items: &[Item], mut state: State) -> Vec<State> {
+    pub(super) fn run_list_items(&mut self, items: &[AndOrList], mut state: ShellState) -> Vec<ShellState> {
         for (index, item) in items.iter().enumerate() {
             let first_new_start = self.outcome.starts.len();
-            let ends_on_failure = state.options.ends_on_failure == Some(true) && self.conditions == 0;
-            let mut ends = self.run_item(item, state);
+            let ends_on_failure = state.options.errexit == Some(true) && self.condition_depth == 0;
+            let mut ends = self.run_list_item(item, state);
             let rest = items.get(index + 1..).unwrap_or_default();
             if !rest.is_empty() && !ends_on_failure {
-                self.mark_replaceable(first_new_start);
+                self.mark_script_outlives_started_servers(first_new_start);
             }
             if ends.len() > 1 && !rest.is_empty() {
-                return self.run_apart(rest, ends);
+                return self.run_items_on_each_execution_path(rest, ends);
             }
             match ends.pop() {
                 Some(end) if ends.is_empty() => state = end,
@@ -40,100 +40,109 @@ impl Interpreter<'_> {
 
     /// Records that the script continues when the servers from `first_start_index` onwards exit, so that it may start
     /// another server.
-    fn mark_replaceable(&mut self, first_start_index: usize) {
+    fn mark_script_outlives_started_servers(&mut self, first_start_index: usize) {
         for start in self.outcome.starts.iter_mut().skip(first_start_index) {
-            if start.after == After::Ends {
-                start.after = After::GoesOn;
+            if start.after == AfterServerStart::ExitsWithServer {
+                start.after = AfterServerStart::ContinuesAfterExit;
             }
         }
     }
 
-    fn run_item(&mut self, item: &Item, state: State) -> Vec<State> {
+    fn run_list_item(&mut self, item: &AndOrList, state: ShellState) -> Vec<ShellState> {
         if item.is_background {
-            let mut job_state = self.fork(&state);
-            job_state.streams.open.insert(0, Stream::Nowhere);
-            return vec![self.run_beside(job_state, state, |runner, job_state| {
-                let ends = runner.run_and_or(item, job_state);
-                runner.join_all(ends)
+            let mut job_state = self.fork_state(&state);
+            job_state.streams.open.insert(0, ShellStream::Null);
+            return vec![self.run_in_background(job_state, state, |runner, job_state| {
+                let ends = runner.run_and_or_list(item, job_state);
+                runner.join_all_states(ends)
             })];
         }
-        let ends = match item.branching_command() {
-            Some(command) if self.keeps_apart(2) => self.run_branching(command, state),
-            _ => self.run_and_or(item, state),
+        let ends = match item.as_lone_if_or_case() {
+            Some(command) if self.can_split_execution_paths(2) => self.run_if_or_case(command, state),
+            _ => self.run_and_or_list(item, state),
         };
-        self.merge(ends)
+        self.merge_equivalent_states(ends)
     }
 
-    fn run_and_or(&mut self, item: &Item, state: State) -> Vec<State> {
-        let mut states = Vec::from_iter(self.run_in_chain(&item.first, state, !item.rest.is_empty()));
+    fn run_and_or_list(&mut self, item: &AndOrList, state: ShellState) -> Vec<ShellState> {
+        let mut states = Vec::from_iter(self.run_pipeline_in_and_or_list(&item.first, state, !item.rest.is_empty()));
         for (index, (connector, pipeline)) in item.rest.iter().enumerate() {
-            let wanted = if *connector == Connector::And { Status::Success } else { Status::Failure };
+            let wanted = if *connector == Connector::And { ExitStatus::Success } else { ExitStatus::Failure };
             let has_successor = index + 1 < item.rest.len();
             let mut ends = Vec::new();
             for path_state in states {
                 if path_state.status == wanted {
-                    ends.extend(self.run_in_chain(pipeline, path_state, has_successor));
-                } else if path_state.status == Status::Unknown {
-                    let mut skipped = self.fork(&path_state);
+                    ends.extend(self.run_pipeline_in_and_or_list(pipeline, path_state, has_successor));
+                } else if path_state.status == ExitStatus::Unknown {
+                    let mut skipped = self.fork_state(&path_state);
                     skipped.status = wanted.negated();
-                    ends.extend(self.run_in_chain(pipeline, path_state, has_successor));
+                    ends.extend(self.run_pipeline_in_and_or_list(pipeline, path_state, has_successor));
                     ends.push(skipped);
                 } else {
                     ends.push(path_state);
                 }
             }
-            states = self.part(ends);
+            states = self.join_states_if_over_path_limit(ends);
         }
         states
     }
 
     /// Runs one pipeline of an `&&` or `||` list. `set -e` applies only to the last pipeline of the list.
-    fn run_in_chain(&mut self, pipeline: &Pipeline, state: State, has_successor: bool) -> Option<State> {
+    fn run_pipeline_in_and_or_list(
+        &mut self,
+        pipeline: &Pipeline,
+        state: ShellState,
+        has_successor: bool,
+    ) -> Option<ShellState> {
         let is_condition = has_successor || pipeline.is_negated;
-        self.conditions += usize::from(is_condition);
+        self.condition_depth += usize::from(is_condition);
         let end = self.run_pipeline(pipeline, state);
-        self.conditions -= usize::from(is_condition);
+        self.condition_depth -= usize::from(is_condition);
         let mut end = end?;
         if pipeline.is_negated {
             end.status = end.status.negated();
         }
         // `set -e` was already applied inside a compound command, or did not apply, as in `if a; then b && c; fi`.
-        if is_condition || pipeline.is_compound() { Some(end) } else { self.end_on_failure(end) }
+        if is_condition || pipeline.is_single_compound_command() {
+            Some(end)
+        } else {
+            self.exit_if_errexit_applies(end)
+        }
     }
 
-    fn run_pipeline(&mut self, pipeline: &Pipeline, state: State) -> Option<State> {
+    fn run_pipeline(&mut self, pipeline: &Pipeline, state: ShellState) -> Option<ShellState> {
         if let [command] = pipeline.commands.as_slice() {
             return self.run_command(command, state);
         }
-        self.descend(|runner| runner.run_pipe(&pipeline.commands, state))
+        self.run_within_depth_limit(|runner| runner.run_piped_commands(&pipeline.commands, state))
     }
 
     /// Exits the shell if the last command failed and `set -e` is on.
-    pub(super) fn end_on_failure(&mut self, state: State) -> Option<State> {
-        let errexit = state.options.ends_on_failure.filter(|errexit| !errexit || !self.unsure);
+    pub(super) fn exit_if_errexit_applies(&mut self, state: ShellState) -> Option<ShellState> {
+        let errexit = state.options.errexit.filter(|errexit| !errexit || !self.is_errexit_uncertain);
         match state.status {
-            _ if self.conditions > 0 || errexit == Some(false) => Some(state),
-            Status::Success => Some(state),
-            Status::Failure if errexit == Some(true) => self.exit(state),
+            _ if self.condition_depth > 0 || errexit == Some(false) => Some(state),
+            ExitStatus::Success => Some(state),
+            ExitStatus::Failure if errexit == Some(true) => self.exit_current_shell(state),
             status => {
-                self.may_fail(&state);
-                let status = if errexit == Some(true) { Status::Success } else { status };
-                Some(State { status, ..state })
+                self.record_possible_failure_exit(&state);
+                let status = if errexit == Some(true) { ExitStatus::Success } else { status };
+                Some(ShellState { status, ..state })
             }
         }
     }
 
     /// Returns true if the current shell is a child of another shell, which continues if the child fails.
-    pub(super) fn is_inner_shell(&self) -> bool {
-        self.frames.iter().filter(|frame| matches!(frame, Frame::Subshell(_))).count() > self.own
+    pub(super) fn is_in_child_shell(&self) -> bool {
+        self.frames.iter().filter(|frame| matches!(frame, JumpTarget::Subshell(_))).count() > self.main_process_frames
     }
 
     /// Records that the shell may exit with a failure at this point. Has no effect if that exit would end the
     /// container.
-    pub(super) fn may_fail(&mut self, state: &State) {
-        if self.is_inner_shell() {
-            let failed = State { status: Status::Failure, ..self.fork(state) };
-            self.exit(failed);
+    pub(super) fn record_possible_failure_exit(&mut self, state: &ShellState) {
+        if self.is_in_child_shell() {
+            let failed = ShellState { status: ExitStatus::Failure, ..self.fork_state(state) };
+            self.exit_current_shell(failed);
         }
     }
 }

@@ -1,19 +1,19 @@
 //! Loops. Known iterations run one by one; an unknown number of iterations runs until the state stops changing.
 
-use super::field::Field;
-use super::interpreter::{Frame, Interpreter};
-use super::parameters::last_status;
-use super::state::{State, Status, Value};
+use super::field::ExpandedField;
+use super::interpreter::{Interpreter, JumpTarget};
+use super::parameters::read_last_exit_status;
+use super::state::{ExitStatus, ShellState, VariableValue};
 use crate::needs::Needs;
-use crate::shell::syntax::{List, Word};
-use crate::shell::text::{Shape, Text, Unknown};
+use crate::shell::syntax::{CommandList, ShellWord};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 
 /// The maximum number of loop iterations that are run one by one.
-const MAX_ROUNDS: usize = 256;
+const MAX_ITERATIONS: usize = 256;
 /// The number of joined iterations after which a state that still changes is marked as unknown.
 const MAX_JOINS: usize = 3;
 
-const NEEDS: Needs = Needs::thing("a loop whose rounds are not known");
+const UNKNOWN_ITERATIONS: Needs = Needs::thing("a loop whose rounds are not known");
 
 /// The number of `sleep` calls and the remaining budget at the start of a loop.
 #[derive(Clone, Copy)]
@@ -23,176 +23,202 @@ struct LoopStart {
 }
 
 impl Interpreter<'_> {
-    fn start_loop(&self) -> LoopStart {
-        LoopStart { sleeps: self.sleeps, budget: self.world.meter().left() }
+    fn capture_loop_start(&self) -> LoopStart {
+        LoopStart { sleeps: self.sleep_count, budget: self.world.budget_meter().remaining_budget() }
     }
 
     /// Returns true if a loop has used much of the budget, and sleeps or may have hit a `break`. The remaining
     /// iterations of such a loop are treated as unknown, so that the budget lasts until the server starts.
-    fn is_long_retry(&self, start: LoopStart, break_state: Option<&State>) -> bool {
-        (self.sleeps > start.sleeps || break_state.is_some()) && self.world.meter().has_used_much(start.budget)
+    fn is_costly_retry_loop(&self, start: LoopStart, break_state: Option<&ShellState>) -> bool {
+        (self.sleep_count > start.sleeps || break_state.is_some())
+            && self.world.budget_meter().has_used_an_eighth_since(start.budget)
     }
 
-    pub(super) fn run_for(
+    pub(super) fn run_for_loop(
         &mut self,
         variable_name: &str,
-        words: Option<&[Word]>,
-        body: &List,
-        mut state: State,
-    ) -> Option<State> {
+        words: Option<&[ShellWord]>,
+        body: &CommandList,
+        mut state: ShellState,
+    ) -> Option<ShellState> {
         let fields = if let Some(words) = words {
-            self.expand_words(words, &mut state)?
+            self.expand_words_to_fields(words, &mut state)?
         } else {
-            let mut fields: Vec<Field> = state.parameters.list.iter().cloned().map(Field::One).collect();
-            fields.extend(state.parameters.rest.clone().map(Field::Any));
+            let mut fields: Vec<ExpandedField> =
+                state.parameters.list.iter().cloned().map(ExpandedField::Single).collect();
+            fields.extend(state.parameters.unknown_tail.clone().map(ExpandedField::UnknownWords));
             fields
         };
         // The first iteration still sees the `$?` from before the loop. A loop without iterations succeeds.
-        let is_certain = fields.iter().all(|field| matches!(field, Field::One(_)));
-        state.status = match last_status(&state, self.dialect) {
-            _ if fields.is_empty() => Status::Success,
+        let is_certain = fields.iter().all(|field| matches!(field, ExpandedField::Single(_)));
+        state.status = match read_last_exit_status(&state, self.dialect) {
+            _ if fields.is_empty() => ExitStatus::Success,
             before if is_certain => before,
-            before => before.join(Status::Success),
+            before => before.join_with_other_branch(ExitStatus::Success),
         };
-        state.substituted = None;
+        state.substitution_status = None;
         let mut break_state = None;
         let mut current = Some(state);
-        let start = self.start_loop();
+        let start = self.capture_loop_start();
         for (index, field) in fields.iter().enumerate() {
             let Some(mut state) = current else { break };
-            if fields.len() - index > MAX_JOINS + 2 && self.is_long_retry(start, break_state.as_ref()) {
-                let value = if fields.iter().all(is_word) {
-                    Text::from(Unknown::new(Shape::Word, NEEDS))
+            if fields.len() - index > MAX_JOINS + 2 && self.is_costly_retry_loop(start, break_state.as_ref()) {
+                let value = if fields.iter().all(is_known_alphanumeric_word) {
+                    PartialText::from(UnknownPiece::new(TextShape::Word, UNKNOWN_ITERATIONS))
                 } else {
-                    Text::any(NEEDS)
+                    PartialText::fully_unknown(UNKNOWN_ITERATIONS)
                 };
-                current = self.run_unknown_for(variable_name, &value, body, state, &mut break_state);
+                current = self.run_for_loop_over_unknown_values(variable_name, &value, body, state, &mut break_state);
                 break;
             }
             match field {
-                Field::One(value) => {
-                    state.set(variable_name, Value::Text(value.clone()), self.world);
-                    current = self.run_round(body, state, &mut break_state);
+                ExpandedField::Single(value) => {
+                    state.set_variable(variable_name, VariableValue::Text(value.clone()), self.world);
+                    current = self.run_loop_iteration(body, state, &mut break_state);
                 }
-                Field::Maybe(_) | Field::Any(_) => {
+                ExpandedField::Optional(_) | ExpandedField::UnknownWords(_) => {
                     let value = match field {
-                        Field::Any(unknown) => Text::from(unknown.clone()),
-                        _ => Text::any(Needs::thing("the elements of an array")),
+                        ExpandedField::UnknownWords(unknown) => PartialText::from(unknown.clone()),
+                        _ => PartialText::fully_unknown(Needs::thing("the elements of an array")),
                     };
-                    current = self.run_unknown_for(variable_name, &value, body, state, &mut break_state);
+                    current =
+                        self.run_for_loop_over_unknown_values(variable_name, &value, body, state, &mut break_state);
                 }
             }
         }
-        self.join(current, break_state)
+        self.join_states(current, break_state)
     }
 
-    fn run_unknown_for(
+    fn run_for_loop_over_unknown_values(
         &mut self,
         variable_name: &str,
-        value: &Text,
-        body: &List,
-        state: State,
-        break_state: &mut Option<State>,
-    ) -> Option<State> {
-        self.run_unknown(state, break_state, |runner, mut state, break_state| {
-            state.set(variable_name, Value::Text(value.clone()), runner.world);
-            runner.run_round(body, state, break_state)
+        value: &PartialText,
+        body: &CommandList,
+        state: ShellState,
+        break_state: &mut Option<ShellState>,
+    ) -> Option<ShellState> {
+        self.iterate_until_state_is_stable(state, break_state, |runner, mut state, break_state| {
+            state.set_variable(variable_name, VariableValue::Text(value.clone()), runner.world);
+            runner.run_loop_iteration(body, state, break_state)
         })
     }
 
     /// Runs the loop body once and returns the state in which the next iteration begins. The states at a `break` are
     /// joined into `break_state`.
-    fn run_round(&mut self, body: &List, state: State, break_state: &mut Option<State>) -> Option<State> {
-        self.frames.push(Frame::Loop { broken: None, continued: None });
+    fn run_loop_iteration(
+        &mut self,
+        body: &CommandList,
+        state: ShellState,
+        break_state: &mut Option<ShellState>,
+    ) -> Option<ShellState> {
+        self.frames.push(JumpTarget::Loop { broken: None, continued: None });
         let end = self.run_list(body, state);
-        let Some(Frame::Loop { broken, continued }) = self.frames.pop() else { return end };
-        *break_state = self.join(break_state.take(), broken);
-        self.join(end, continued)
+        let Some(JumpTarget::Loop { broken, continued }) = self.frames.pop() else { return end };
+        *break_state = self.join_states(break_state.take(), broken);
+        self.join_states(end, continued)
     }
 
-    pub(super) fn run_while(&mut self, is_until: bool, condition: &List, body: &List, state: State) -> Option<State> {
-        let continue_status = if is_until { Status::Failure } else { Status::Success };
+    pub(super) fn run_while_or_until_loop(
+        &mut self,
+        is_until: bool,
+        condition: &CommandList,
+        body: &CommandList,
+        state: ShellState,
+    ) -> Option<ShellState> {
+        let continue_status = if is_until { ExitStatus::Failure } else { ExitStatus::Success };
         let mut break_state = None;
         // The exit status of a loop is that of the last command in its last iteration.
-        let mut last_status = Status::Success;
+        let mut last_status = ExitStatus::Success;
         let mut current = Some(state);
-        let start = self.start_loop();
-        for _ in 0..MAX_ROUNDS {
+        let start = self.capture_loop_start();
+        for _ in 0..MAX_ITERATIONS {
             let Some(state) = current else { break };
-            let before = self.fork(&state);
-            let Some(tested) = self.run_test(condition, state) else {
+            let before = self.fork_state(&state);
+            let Some(tested) = self.run_list_as_condition(condition, state) else {
                 current = None;
                 break;
             };
-            if tested.status == Status::Unknown
-                || (tested.status == continue_status && self.is_long_retry(start, break_state.as_ref()))
+            if tested.status == ExitStatus::Unknown
+                || (tested.status == continue_status && self.is_costly_retry_loop(start, break_state.as_ref()))
             {
-                return self.run_unknown_while(condition, body, continue_status, tested, break_state);
+                return self.run_while_loop_with_unknown_condition(
+                    condition,
+                    body,
+                    continue_status,
+                    tested,
+                    break_state,
+                );
             }
             if tested.status != continue_status {
-                let done = State { status: last_status, ..tested };
-                return self.join(Some(done), break_state);
+                let done = ShellState { status: last_status, ..tested };
+                return self.join_states(Some(done), break_state);
             }
-            current = self.run_round(body, tested, &mut break_state);
-            last_status = current.as_ref().map_or(Status::Unknown, |state| state.status);
+            current = self.run_loop_iteration(body, tested, &mut break_state);
+            last_status = current.as_ref().map_or(ExitStatus::Unknown, |state| state.status);
             if current.as_ref() == Some(&before) {
                 // The iteration changed nothing, so the loop repeats until a concurrent process ends it.
-                return self.join(current.map(|state| State { status: Status::Unknown, ..state }), break_state);
+                return self.join_states(
+                    current.map(|state| ShellState { status: ExitStatus::Unknown, ..state }),
+                    break_state,
+                );
             }
         }
         match current {
             // The loop reached the iteration limit. Later iterations may change anything, so the state becomes unknown.
             Some(state) => {
                 let mut state = state;
-                self.forget_state(&mut state, &NEEDS);
-                self.run_unknown_while(condition, body, continue_status, state, break_state)
+                self.mark_whole_state_unknown(&mut state, &UNKNOWN_ITERATIONS);
+                self.run_while_loop_with_unknown_condition(condition, body, continue_status, state, break_state)
             }
             None => break_state,
         }
     }
 
-    fn run_unknown_while(
+    fn run_while_loop_with_unknown_condition(
         &mut self,
-        condition: &List,
-        body: &List,
-        continue_status: Status,
-        tested: State,
-        mut break_state: Option<State>,
-    ) -> Option<State> {
-        let end = self.run_unknown(tested, &mut break_state, |runner, state, break_state| {
-            let next = runner.run_round(body, state, break_state)?;
-            let tested = runner.run_test(condition, next)?;
-            if tested.status == Status::Unknown || tested.status == continue_status {
+        condition: &CommandList,
+        body: &CommandList,
+        continue_status: ExitStatus,
+        tested: ShellState,
+        mut break_state: Option<ShellState>,
+    ) -> Option<ShellState> {
+        let end = self.iterate_until_state_is_stable(tested, &mut break_state, |runner, state, break_state| {
+            let next = runner.run_loop_iteration(body, state, break_state)?;
+            let tested = runner.run_list_as_condition(condition, next)?;
+            if tested.status == ExitStatus::Unknown || tested.status == continue_status {
                 return Some(tested);
             }
-            *break_state = runner.join(break_state.take(), Some(tested));
+            *break_state = runner.join_states(break_state.take(), Some(tested));
             None
         });
-        let end = end.map(|end| State { status: Status::Unknown, ..end });
-        self.join(end, break_state)
+        let end = end.map(|end| ShellState { status: ExitStatus::Unknown, ..end });
+        self.join_states(end, break_state)
     }
 
     /// Runs a loop with an unknown number of iterations, joining their states until another iteration changes nothing.
-    fn run_unknown(
+    fn iterate_until_state_is_stable(
         &mut self,
-        state: State,
-        break_state: &mut Option<State>,
-        run_iteration: impl Fn(&mut Self, State, &mut Option<State>) -> Option<State>,
-    ) -> Option<State> {
+        state: ShellState,
+        break_state: &mut Option<ShellState>,
+        run_iteration: impl Fn(&mut Self, ShellState, &mut Option<ShellState>) -> Option<ShellState>,
+    ) -> Option<ShellState> {
         let mut accumulated = state;
         for joins in 0.. {
-            let before = self.fork(&accumulated);
+            let before = self.fork_state(&accumulated);
             let next = run_iteration(self, before, break_state);
-            let joined = next.map_or_else(|| accumulated.clone(), |next| accumulated.clone().join(next, self.world));
-            if joined == accumulated || self.is_exhausted() {
+            let joined = next.map_or_else(
+                || accumulated.clone(),
+                |next| accumulated.clone().merge_with_other_path(next, self.world),
+            );
+            if joined == accumulated || self.is_budget_exhausted() {
                 return Some(joined);
             }
             accumulated = joined;
             if joins >= MAX_JOINS {
-                self.forget_state(&mut accumulated, &NEEDS);
-                let widened = self.fork(&accumulated);
+                self.mark_whole_state_unknown(&mut accumulated, &UNKNOWN_ITERATIONS);
+                let widened = self.fork_state(&accumulated);
                 run_iteration(self, widened, break_state);
-                self.forget_state(&mut accumulated, &NEEDS);
+                self.mark_whole_state_unknown(&mut accumulated, &UNKNOWN_ITERATIONS);
                 return Some(accumulated);
             }
         }
@@ -200,53 +226,53 @@ impl Interpreter<'_> {
     }
 
     /// Marks everything that a script can change as unknown: files, variables, captured output and the exit status.
-    pub(super) fn forget_state(&mut self, state: &mut State, needs: &Needs) {
-        state.files.forget_all(needs);
-        self.note_any();
-        state.hide_variables(needs);
+    pub(super) fn mark_whole_state_unknown(&mut self, state: &mut ShellState, needs: &Needs) {
+        state.files.mark_writable_files_unknown(needs);
+        self.record_write_to_any_file();
+        state.mark_shell_environment_unknown(needs);
         for text in &mut state.streams.captured {
-            *text = Text::any(needs.clone());
+            *text = PartialText::fully_unknown(needs.clone());
         }
-        state.status = Status::Unknown;
+        state.status = ExitStatus::Unknown;
     }
 
-    pub(super) fn run_arithmetic_for(
+    pub(super) fn run_arithmetic_for_loop(
         &mut self,
-        header_expressions: [&Word; 3],
-        body: &List,
-        state: State,
-    ) -> Option<State> {
+        header_expressions: [&ShellWord; 3],
+        body: &CommandList,
+        state: ShellState,
+    ) -> Option<ShellState> {
         let [init, condition, step] = header_expressions;
-        let mut state = self.run_arithmetic(init, state)?;
+        let mut state = self.run_arithmetic_command(init, state)?;
         let mut break_state = None;
-        let mut last_status = Status::Success;
-        let start = self.start_loop();
-        for _ in 0..MAX_ROUNDS {
-            if condition.parts.is_empty() || self.is_long_retry(start, break_state.as_ref()) {
+        let mut last_status = ExitStatus::Success;
+        let start = self.capture_loop_start();
+        for _ in 0..MAX_ITERATIONS {
+            if condition.parts.is_empty() || self.is_costly_retry_loop(start, break_state.as_ref()) {
                 break;
             }
-            state = self.run_arithmetic(condition, state)?;
+            state = self.run_arithmetic_command(condition, state)?;
             match state.status {
-                Status::Failure => {
-                    let done = State { status: last_status, ..state };
-                    return self.join(Some(done), break_state);
+                ExitStatus::Failure => {
+                    let done = ShellState { status: last_status, ..state };
+                    return self.join_states(Some(done), break_state);
                 }
-                Status::Unknown => break,
-                Status::Success => {}
+                ExitStatus::Unknown => break,
+                ExitStatus::Success => {}
             }
-            let Some(next) = self.run_round(body, state, &mut break_state) else { return break_state };
+            let Some(next) = self.run_loop_iteration(body, state, &mut break_state) else { return break_state };
             last_status = next.status;
-            state = self.run_arithmetic(step, next)?;
+            state = self.run_arithmetic_command(step, next)?;
         }
-        let end = self.run_unknown(state, &mut break_state, |runner, state, break_state| {
-            let next = runner.run_round(body, state, break_state)?;
-            runner.run_arithmetic(step, next)
+        let end = self.iterate_until_state_is_stable(state, &mut break_state, |runner, state, break_state| {
+            let next = runner.run_loop_iteration(body, state, break_state)?;
+            runner.run_arithmetic_command(step, next)
         });
-        self.join(end, break_state)
+        self.join_states(end, break_state)
     }
 }
 
-fn is_word(field: &Field) -> bool {
-    let Field::One(value) = field else { return false };
-    value.known().is_some_and(|text| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+fn is_known_alphanumeric_word(field: &ExpandedField) -> bool {
+    let ExpandedField::Single(value) = field else { return false };
+    value.as_known_str().is_some_and(|text| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }

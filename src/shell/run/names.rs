@@ -1,9 +1,9 @@
 //! Classifies programs and files by their names.
 
-use crate::shell::text::{Shape, Text};
+use crate::shell::text::{PartialText, TextShape};
 
 /// Programs that change no file and start no other program, whatever their arguments.
-pub(super) const HARMLESS: [&str; 39] = [
+pub(super) const HARMLESS_PROGRAMS: [&str; 39] = [
     "chmod",
     "chown",
     "chgrp",
@@ -51,7 +51,7 @@ pub(crate) fn base_name(path: &str) -> &str {
 }
 
 /// Returns true if `name` is the program of a server or a Sentinel.
-pub(crate) fn is_server(name: &str) -> bool {
+pub(crate) fn is_server_program_name(name: &str) -> bool {
     matches!(
         name,
         "redis-server" | "valkey-server" | "keydb-server" | "redis-sentinel" | "valkey-sentinel" | "keydb-sentinel"
@@ -59,19 +59,19 @@ pub(crate) fn is_server(name: &str) -> bool {
 }
 
 /// Returns true if `text` contains the program name of a server or a Sentinel.
-pub(crate) fn mentions_server(text: &str) -> bool {
+pub(crate) fn mentions_server_program(text: &str) -> bool {
     ["redis-server", "valkey-server", "keydb-server", "redis-sentinel", "valkey-sentinel", "keydb-sentinel"]
         .iter()
         .any(|name| text.contains(name))
 }
 
-pub(super) fn is_harmless(name: &str) -> bool {
-    HARMLESS.contains(&name)
+pub(super) fn is_harmless_program(name: &str) -> bool {
+    HARMLESS_PROGRAMS.contains(&name)
 }
 
 /// Returns `Some(false)` if an unknown path has a typical file extension such as `.conf`, and `None` otherwise. A
 /// server could not read such a path if it were a folder.
-pub(super) fn is_folder(path: &str) -> Option<bool> {
+pub(super) fn guess_is_folder_from_extension(path: &str) -> Option<bool> {
     let name = base_name(path);
     let (stem, extension) = name.rsplit_once('.')?;
     let is_file = matches!(extension, "conf" | "acl" | "rdb" | "cfg" | "txt" | "sh" | "tmp" | "bak");
@@ -79,20 +79,20 @@ pub(super) fn is_folder(path: &str) -> Option<bool> {
 }
 
 /// Returns the `Shape` of the output of a command that prints exactly one line; `None` if the command may print more.
-pub(super) fn shape_of_line(program: &str, arguments: &[Text]) -> Option<Shape> {
+pub(super) fn shape_of_single_line_output(program: &str, arguments: &[PartialText]) -> Option<TextShape> {
     let option = match arguments {
         [] => "",
-        [option] => option.known()?,
+        [option] => option.as_known_str()?,
         _ => return None,
     };
     match (program, option) {
         ("hostname", "" | "-s") | ("nproc", "" | "--all") | ("whoami", "") | ("uname", "" | "-s" | "-m" | "-n") => {
-            Some(Shape::Word)
+            Some(TextShape::Word)
         }
         // The kubelet writes the name and the address of a Pod into its /etc/hosts.
-        ("hostname", "-f" | "--fqdn" | "-i") => Some(Shape::Word),
-        ("uname", "-r") => Some(Shape::Field),
-        ("md5sum" | "sha1sum" | "sha256sum", "") | ("hostname", "-I") | ("uname", "-a") => Some(Shape::Line),
+        ("hostname", "-f" | "--fqdn" | "-i") => Some(TextShape::Word),
+        ("uname", "-r") => Some(TextShape::Field),
+        ("md5sum" | "sha1sum" | "sha256sum", "") | ("hostname", "-I") | ("uname", "-a") => Some(TextShape::Line),
         _ => None,
     }
 }

@@ -2,38 +2,38 @@
 
 use std::borrow::Cow;
 
-use super::state::State;
+use super::state::ShellState;
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// The absolute path that a word refers to, or the reason why the path is unknown.
-pub(super) enum Path {
+pub(super) enum ResolvedPath {
     Known(String),
     /// The word may refer to any file.
     Unknown(Needs),
 }
 
 /// The maximum length of a working directory against which paths are resolved. Each relative path copies the directory.
-const MAX_DIRECTORY: usize = 1024;
+const MAX_DIRECTORY_BYTES: usize = 1024;
 
 /// Resolves a word to an absolute path, using the shell's working directory.
-pub(super) fn absolute(word: &Text, state: &State) -> Path {
-    let Some(known) = word.known() else {
-        let needs = word.unknown().map_or(Needs::thing("its name"), |unknown| unknown.needs.clone());
-        return Path::Unknown(Needs::thing("a file whose name is {}").with(needs));
+pub(super) fn resolve_absolute_path(word: &PartialText, state: &ShellState) -> ResolvedPath {
+    let Some(known) = word.as_known_str() else {
+        let needs = word.first_unknown_piece().map_or(Needs::thing("its name"), |unknown| unknown.needs.clone());
+        return ResolvedPath::Unknown(Needs::thing("a file whose name is {}").with(needs));
     };
     match (&state.directory, known.starts_with('/')) {
-        (_, true) => Path::Known(normalise(known).into_owned()),
-        (Some(directory), false) if directory.len() <= MAX_DIRECTORY => {
-            Path::Known(normalise(&format!("{directory}/{known}")).into_owned())
+        (_, true) => ResolvedPath::Known(normalise_path(known).into_owned()),
+        (Some(directory), false) if directory.len() <= MAX_DIRECTORY_BYTES => {
+            ResolvedPath::Known(normalise_path(&format!("{directory}/{known}")).into_owned())
         }
-        (_, false) => Path::Unknown(Needs::thing("the working directory, where {} is").with(known)),
+        (_, false) => ResolvedPath::Unknown(Needs::thing("the working directory, where {} is").with(known)),
     }
 }
 
 /// Returns an absolute path without repeated or trailing slashes, and without `.` and `..` components.
-pub(crate) fn normalise(path: &str) -> Cow<'_, str> {
-    if is_normal(path) {
+pub(crate) fn normalise_path(path: &str) -> Cow<'_, str> {
+    if is_normalised_path(path) {
         return Cow::Borrowed(path);
     }
     let mut parts: Vec<&str> = Vec::new();
@@ -48,7 +48,7 @@ pub(crate) fn normalise(path: &str) -> Cow<'_, str> {
 }
 
 /// Returns true if [`normalise_path`] has nothing to change in `path`, which is the case for nearly all paths.
-fn is_normal(path: &str) -> bool {
+fn is_normalised_path(path: &str) -> bool {
     let bytes = path.as_bytes();
     let has_extra_slash_or_dot = bytes.windows(2).any(|pair| matches!(pair, b"//" | b"/."));
     path == "/" || (bytes.first() == Some(&b'/') && bytes.last() != Some(&b'/') && !has_extra_slash_or_dot)

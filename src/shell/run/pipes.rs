@@ -1,133 +1,145 @@
 //! Commands that run concurrently: pipelines and background jobs.
 
-use super::files::Files;
-use super::interpreter::{Interpreter, Touched};
-use super::shared::ENTRY;
-use super::start::After;
-use super::state::{State, Status};
-use super::streams::Stream;
+use super::files::ContainerFiles;
+use super::interpreter::{Interpreter, TouchedFiles};
+use super::shared::MAP_ENTRY_BYTES;
+use super::start::AfterServerStart;
+use super::state::{ExitStatus, ShellState};
+use super::streams::ShellStream;
 use crate::needs::Needs;
-use crate::shell::syntax::Command;
+use crate::shell::syntax::ShellCommand;
 
 impl Interpreter<'_> {
     /// Calls `run` as a job that is concurrent with the rest of the script. The files that the job writes stay unknown
     /// from now on.
-    pub(super) fn run_beside(
+    pub(super) fn run_in_background(
         &mut self,
-        job_state: State,
-        mut state: State,
-        run: impl FnOnce(&mut Self, State) -> Option<State>,
-    ) -> State {
+        job_state: ShellState,
+        mut state: ShellState,
+        run: impl FnOnce(&mut Self, ShellState) -> Option<ShellState>,
+    ) -> ShellState {
         const NEEDS: Needs = Needs::thing("a command that runs beside the server");
         let starts = self.outcome.starts.len();
         let before = std::mem::take(&mut self.touched);
-        self.beside += 1;
+        self.background_depth += 1;
         self.run_subshell(job_state, run);
-        self.beside -= 1;
+        self.background_depth -= 1;
         let touched = std::mem::replace(&mut self.touched, before);
-        if touched.any {
-            state.files.spoil_all(&NEEDS);
-            self.note_any();
+        if touched.may_write_any {
+            state.files.mark_all_permanently_unknown(&NEEDS);
+            self.record_write_to_any_file();
         }
         for path in touched.written {
-            state.files.spoil(&path, &NEEDS, self.world);
-            self.note_written(&path);
+            state.files.mark_permanently_unknown(&path, &NEEDS, self.world);
+            self.record_file_write(&path);
         }
         state.has_server |= self.outcome.starts.len() > starts;
-        state.status = Status::Success;
+        state.status = ExitStatus::Success;
         state
     }
 
     /// Charges the budget for recording `path`: once, and once more for each server that has been started.
-    pub(super) fn note(&self, path: &str) {
-        self.world.meter().keep((ENTRY + path.len()) * (1 + self.outcome.starts.len()));
+    pub(super) fn charge_budget_for_recording_path(&self, path: &str) {
+        self.world.budget_meter().keep((MAP_ENTRY_BYTES + path.len()) * (1 + self.outcome.starts.len()));
     }
 
     /// Records a write to `path`. The file becomes unknown to the servers that run in the background.
-    pub(super) fn note_written(&mut self, path: &str) {
-        self.note(path);
+    pub(super) fn record_file_write(&mut self, path: &str) {
+        self.charge_budget_for_recording_path(path);
         self.touched.written.insert(path.to_owned());
-        for start in self.outcome.starts.iter_mut().filter(|start| start.after == After::IsBeside) {
-            start.files.forget(path, &Needs::thing("a script that goes on beside the server"), self.world);
+        for start in self.outcome.starts.iter_mut().filter(|start| start.after == AfterServerStart::RunsConcurrently) {
+            start.files.mark_file_unknown(path, &Needs::thing("a script that goes on beside the server"), self.world);
         }
     }
 
     /// Records a write that may affect any file. All writable files become unknown to the servers that run in the
     /// background.
-    pub(super) fn note_any(&mut self) {
-        self.touched.any = true;
-        for start in self.outcome.starts.iter_mut().filter(|start| start.after == After::IsBeside) {
-            start.files.forget_all(&Needs::thing("a script that goes on beside the server"));
+    pub(super) fn record_write_to_any_file(&mut self) {
+        self.touched.may_write_any = true;
+        for start in self.outcome.starts.iter_mut().filter(|start| start.after == AfterServerStart::RunsConcurrently) {
+            start.files.mark_writable_files_unknown(&Needs::thing("a script that goes on beside the server"));
         }
     }
 
     /// Runs a pipeline, in which each command has its own subshell and all commands run concurrently.
-    pub(super) fn run_pipe(&mut self, commands: &[Command], mut state: State) -> Option<State> {
+    pub(super) fn run_piped_commands(
+        &mut self,
+        commands: &[ShellCommand],
+        mut state: ShellState,
+    ) -> Option<ShellState> {
         let before = std::mem::take(&mut self.touched);
-        let mut stages: Vec<Touched> = Vec::new();
-        let mut input = state.streams.get(0);
-        let mut pipefail_status = Status::Success;
+        let mut stages: Vec<TouchedFiles> = Vec::new();
+        let mut input = state.streams.stream_of_descriptor(0);
+        let mut pipefail_status = ExitStatus::Success;
         for (index, command) in commands.iter().enumerate() {
-            let mut stage = self.fork(&state);
+            let mut stage = self.fork_state(&state);
             stage.streams.open.insert(0, input);
             let is_last = index + 1 == commands.len();
             if !is_last {
-                stage.streams.capture();
+                stage.streams.start_capturing_stdout();
             }
             let end = self.run_subshell(stage, |runner, stage| runner.run_command(command, stage));
             stages.push(std::mem::take(&mut self.touched));
             let Some(mut end) = end else {
                 // The command executes a server or never ends, so the script does not continue after the pipeline.
                 self.touched = before;
-                return if is_last { None } else { self.end_of_broken_pipe(&stages, state) };
+                return if is_last { None } else { self.stop_at_pipe_stage_that_never_exits(&stages, state) };
             };
             if index == 0 {
-                state.streams.share_input(&end.streams);
+                state.streams.forget_stdin_if_read_by(&end.streams);
             }
-            input =
-                if is_last { Stream::Nowhere } else { Stream::Input(end.streams.captured.pop().unwrap_or_default()) };
+            input = if is_last {
+                ShellStream::Null
+            } else {
+                ShellStream::Input(end.streams.captured.pop().unwrap_or_default())
+            };
             state.files = end.files;
             state.status = end.status;
-            if pipefail_status != Status::Failure && end.status != Status::Success {
+            if pipefail_status != ExitStatus::Failure && end.status != ExitStatus::Success {
                 pipefail_status = end.status;
             }
             state.streams.captured = std::mem::take(&mut end.streams.captured);
             state.has_server |= end.has_server;
         }
-        state.status = match state.options.fails_with_any {
+        state.status = match state.options.pipefail {
             Some(true) => pipefail_status,
             Some(false) => state.status,
-            None => state.status.join(pipefail_status),
+            None => state.status.join_with_other_branch(pipefail_status),
         };
-        state.substituted = None;
+        state.substitution_status = None;
         self.touched = before;
-        self.forget_races(&stages, &mut state.files);
+        self.mark_racing_files_unknown(&stages, &mut state.files);
         Some(state)
     }
 
     /// Ends the execution path at a pipeline command that never exits, such as the server in `redis-server | tee`. The
     /// later commands of the pipeline run concurrently with that command.
-    pub(super) fn end_of_broken_pipe(&mut self, stages: &[Touched], mut state: State) -> Option<State> {
-        self.forget_races(stages, &mut state.files);
+    pub(super) fn stop_at_pipe_stage_that_never_exits(
+        &mut self,
+        stages: &[TouchedFiles],
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        self.mark_racing_files_unknown(stages, &mut state.files);
         None
     }
 
     /// Marks as unknown each file that one command of a pipeline writes while another command reads or writes it.
-    pub(super) fn forget_races(&mut self, stages: &[Touched], files: &mut Files) {
+    pub(super) fn mark_racing_files_unknown(&mut self, stages: &[TouchedFiles], files: &mut ContainerFiles) {
         const NEEDS: Needs = Needs::thing("commands of a pipe that use the same file");
         for (index, stage) in stages.iter().enumerate() {
             for path in &stage.written {
                 let others = stages.iter().enumerate().filter(|(other, _)| *other != index);
                 let mut others = others.map(|(_, other)| other);
-                if others.any(|other| other.any || other.read.contains(path) || other.written.contains(path)) {
-                    files.forget(path, &NEEDS, self.world);
+                if others.any(|other| other.may_write_any || other.read.contains(path) || other.written.contains(path))
+                {
+                    files.mark_file_unknown(path, &NEEDS, self.world);
                 }
             }
         }
         for stage in stages {
             self.touched.read.extend(stage.read.iter().cloned());
             self.touched.written.extend(stage.written.iter().cloned());
-            self.touched.any |= stage.any;
+            self.touched.may_write_any |= stage.may_write_any;
         }
     }
 }

@@ -1,173 +1,206 @@
 //! Runs external programs: wrappers such as `env`, shells, scripts, servers, clients and unknown programs.
 
-use super::call::Call;
+use super::call::ExpandedCommand;
 use super::interpreter::Interpreter;
-use super::names::{HARMLESS, base_name, is_server, mentions_server};
-use super::paths::{Path, absolute};
+use super::names::{HARMLESS_PROGRAMS, base_name, is_server_program_name, mentions_server_program};
+use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::searching::ANY_FILE;
-use super::state::{Options, Parameters, State, Status, Value, Variable};
-use super::world::AtPath;
-use super::wrappers::Behind;
+use super::state::{ExitStatus, PositionalParameters, ShellOptions, ShellState, ShellVariable, VariableValue};
+use super::world::PathEntry;
+use super::wrappers::WrappedCommand;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 impl Interpreter<'_> {
-    pub(super) fn run_program(&mut self, name: &str, call: Call, state: State) -> Option<State> {
+    pub(super) fn run_program(&mut self, name: &str, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
         if !name.contains('/')
-            && let Some(path) = self.find_on_path(name, &state)
+            && let Some(path) = self.find_program_on_path(name, &state)
         {
             return match path {
-                Ok(path) => self.run_file(&path, &call, state),
+                Ok(path) => self.run_script_file_checking_permission(&path, &call, state),
                 Err(needs) => {
-                    self.outcome.hide(needs);
+                    self.outcome.record_unfollowed_code(needs);
                     None
                 }
             };
         }
         // A missing program after `exec` would stop the container, so in that case the program is assumed to exist.
         if !call.is_exec && self.image_lacks_program(base_name(name), &state) {
-            return self.run_or_fail(state, |runner, state| runner.run_plain_program(name, call, state));
+            return self.run_possibly_missing_command(state, |runner, state| {
+                runner.dispatch_program_by_name(name, call, state)
+            });
         }
-        self.run_plain_program(name, call, state)
+        self.dispatch_program_by_name(name, call, state)
     }
 
-    fn run_plain_program(&mut self, name: &str, call: Call, state: State) -> Option<State> {
+    fn dispatch_program_by_name(&mut self, name: &str, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
         let base = base_name(name).to_owned();
-        if is_server(&base) && (!name.contains('/') || !self.is_object_file(name, &state)) {
-            return self.start_server(&call, state);
+        if is_server_program_name(&base) && (!name.contains('/') || !self.is_known_file(name, &state)) {
+            return self.record_server_start(&call, state);
         }
-        if name.contains('/') && !is_plain_program(&base) {
-            return self.run_path(name, call, state);
+        if name.contains('/') && !is_modelled_program(&base) {
+            return self.run_program_at_path(name, call, state);
         }
         match base.as_str() {
-            "sh" | "dash" | "ash" | "bash" => self.run_shell(&base, &call, state),
-            "redis-cli" | "valkey-cli" | "keydb-cli" => Some(self.run_client(&call, state)),
-            _ => match super::wrappers::command_behind(&call) {
-                Some(behind) => self.run_behind(&call, behind, state),
-                None => self.run_tool(&base, &call, state),
+            "sh" | "dash" | "ash" | "bash" => self.run_sh_or_bash(&base, &call, state),
+            "redis-cli" | "valkey-cli" | "keydb-cli" => Some(self.run_redis_cli(&call, state)),
+            _ => match super::wrappers::find_wrapped_command(&call) {
+                Some(behind) => self.run_wrapped_command(&call, behind, state),
+                None => self.simulate_external_tool(&base, &call, state),
             },
         }
     }
 
     /// Runs the command that a wrapper such as `env` or `su` starts.
-    fn run_behind(&mut self, call: &Call, wrapped: Behind, mut state: State) -> Option<State> {
-        let is_cleared = matches!(wrapped, Behind::Cleared { .. });
+    fn run_wrapped_command(
+        &mut self,
+        call: &ExpandedCommand,
+        wrapped: WrappedCommand,
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        let is_cleared = matches!(wrapped, WrappedCommand::WithResetEnvironment { .. });
         let (at, set) = match wrapped {
-            Behind::Command(at) => (at, Vec::new()),
-            Behind::Variables { at, variables: set } | Behind::Cleared { at, variables: set } => (at, set),
-            Behind::Script(at) => {
-                let Some(text) = call.known(at).map(str::to_owned) else {
+            WrappedCommand::Command(at) => (at, Vec::new()),
+            WrappedCommand::WithVariables { start: at, variables: set }
+            | WrappedCommand::WithResetEnvironment { start: at, variables: set } => (at, set),
+            WrappedCommand::Script(at) => {
+                let Some(text) = call.known_word_at(at).map(str::to_owned) else {
                     return self.run_unknown_program(call, &Needs::thing("its script"), state);
                 };
-                return self.run_inner_shell(&text, Parameters::of_shell(), call.is_exec, state);
+                return self.run_script_in_new_shell(
+                    &text,
+                    PositionalParameters::without_arguments(),
+                    call.is_exec,
+                    state,
+                );
             }
-            Behind::Unknown => return self.run_unknown_program(call, &Needs::thing("its options"), state),
+            WrappedCommand::Unknown => return self.run_unknown_program(call, &Needs::thing("its options"), state),
         };
-        let inner = call.behind(at);
-        if inner.words.is_empty() && inner.rest.is_none() {
-            return Some(self.end_unknown(&call.display_name(), state));
+        let inner = call.skip_words(at);
+        if inner.words.is_empty() && inner.unknown_tail.is_none() {
+            return Some(self.finish_with_unknown_output_and_status(&call.display_name(), state));
         }
         // The wrapped command is another process, so its variables and working directory do not affect the shell.
-        let mut process = self.fork(&state);
+        let mut process = self.fork_state(&state);
         if is_cleared {
-            process.hide_values(&Needs::thing("{}").with(call.display_name()));
+            process.mark_variables_unknown(&Needs::thing("{}").with(call.display_name()));
         }
         for (name, text) in set {
-            let value = text.map_or(Value::Unset, Value::Text);
-            process.variables.insert(name, Variable::exported(value));
+            let value = text.map_or(VariableValue::Unset, VariableValue::Text);
+            process.variables.insert(name, ShellVariable::new_exported(value));
         }
-        let end = self.run_process(call.is_exec, process, |runner, process| runner.run_call(inner, process))?;
-        Self::leave_subshell(&mut state, end);
+        let end = self
+            .run_in_new_process(call.is_exec, process, |runner, process| runner.run_expanded_command(inner, process))?;
+        Self::apply_subshell_effects(&mut state, end);
         Some(state)
     }
 
     /// Looks for a program in the folders that the script or the manifest puts on `PATH`. Returns `Some(Err(_))` if a
     /// volume with unknown content may contain the program.
-    fn find_on_path(&mut self, name: &str, state: &State) -> Option<Result<String, Needs>> {
-        let Value::Text(path) = state.value("PATH", self.world) else { return None };
-        let start = path.known_start().to_owned();
+    fn find_program_on_path(&mut self, name: &str, state: &ShellState) -> Option<Result<String, Needs>> {
+        let VariableValue::Text(path) = state.read_variable("PATH", self.world) else { return None };
+        let start = path.known_prefix().to_owned();
         for folder in start.split(':').filter(|folder| folder.starts_with('/')) {
             let candidate = format!("{folder}/{name}");
             match state.files.look_up_path(&candidate, self.world) {
-                AtPath::File(_) if !self.world.is_executable(&candidate) => {}
-                AtPath::File(_) => return Some(Ok(candidate)),
-                AtPath::Unknown(needs) if self.world.locate(&candidate) != candidate => return Some(Err(needs)),
-                AtPath::Unknown(_) | AtPath::Missing | AtPath::Folder => {}
+                PathEntry::File(_) if !self.world.is_executable(&candidate) => {}
+                PathEntry::File(_) => return Some(Ok(candidate)),
+                PathEntry::Unknown(needs) if self.world.locate_in_pod(&candidate) != candidate => {
+                    return Some(Err(needs));
+                }
+                PathEntry::Unknown(_) | PathEntry::Missing | PathEntry::Folder => {}
             }
         }
         None
     }
 
-    fn is_object_file(&self, path: &str, state: &State) -> bool {
-        matches!(state.files.look_up_path(path, self.world), AtPath::File(_))
+    fn is_known_file(&self, path: &str, state: &ShellState) -> bool {
+        matches!(state.files.look_up_path(path, self.world), PathEntry::File(_))
     }
 
     /// Runs a program whose name contains a slash.
-    fn run_path(&mut self, program_path: &str, call: Call, state: State) -> Option<State> {
-        match absolute(&Text::from(program_path), &state) {
-            Path::Known(path) if self.is_object_file(&path, &state) => self.run_file(&path, &call, state),
-            Path::Known(path) => {
-                if matches!(state.files.look_up_path(&path, self.world), AtPath::Missing) {
+    fn run_program_at_path(
+        &mut self,
+        program_path: &str,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
+        match resolve_absolute_path(&PartialText::from(program_path), &state) {
+            ResolvedPath::Known(path) if self.is_known_file(&path, &state) => {
+                self.run_script_file_checking_permission(&path, &call, state)
+            }
+            ResolvedPath::Known(path) => {
+                if matches!(state.files.look_up_path(&path, self.world), PathEntry::Missing) {
                     self.outcome.missing_script = Some(path);
-                    return Some(State { status: Status::Failure, ..state });
+                    return Some(ShellState { status: ExitStatus::Failure, ..state });
                 }
-                if let Some(known) = self.world.known_command(&path, call.arguments()) {
-                    return self.run_known(&known, call, state);
+                if let Some(known) = self.world.find_known_image_command(&path, call.arguments()) {
+                    return self.run_known_image_command(&known, call, state);
                 }
-                if let AtPath::Unknown(needs) = state.files.look_up_path(&path, self.world) {
-                    self.note_unread(&path, &needs);
+                if let PathEntry::Unknown(needs) = state.files.look_up_path(&path, self.world) {
+                    self.record_unreadable_mounted_script(&path, &needs);
                 }
                 self.run_unknown_program(&call, &Needs::thing("{}").with(path), state)
             }
-            Path::Unknown(needs) => self.run_unknown_program(&call, &needs, state),
+            ResolvedPath::Unknown(needs) => self.run_unknown_program(&call, &needs, state),
         }
     }
 
     /// Runs a script file with known content. A file without execute permission may fail, and the calling script then
     /// continues. After `exec` such a failure would stop the container, so the file is assumed to be executable.
-    fn run_file(&mut self, path: &str, call: &Call, state: State) -> Option<State> {
+    fn run_script_file_checking_permission(
+        &mut self,
+        path: &str,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
         if call.is_exec || self.world.is_executable(path) {
-            return self.run_executable(path, call, state);
+            return self.run_script_file(path, call, state);
         }
-        self.run_or_fail(state, |runner, state| runner.run_executable(path, call, state))
+        self.run_possibly_missing_command(state, |runner, state| runner.run_script_file(path, call, state))
     }
 
-    fn run_executable(&mut self, path: &str, call: &Call, mut state: State) -> Option<State> {
-        let AtPath::File(content) = self.look(path, &state) else {
+    fn run_script_file(&mut self, path: &str, call: &ExpandedCommand, mut state: ShellState) -> Option<ShellState> {
+        let PathEntry::File(content) = self.look_up_path_and_record_read(path, &state) else {
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };
-        let Some(text) = content.text().as_ref().and_then(Text::known).map(str::to_owned) else {
+        let Some(text) = content.text_if_certain().as_ref().and_then(PartialText::as_known_str).map(str::to_owned)
+        else {
             return self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state);
         };
-        let Some((dialect, options)) = interpreter_of(&text) else {
+        let Some((dialect, options)) = parse_shebang(&text) else {
             self.outcome.has_script = true;
-            if mentions_server(&text) {
-                self.outcome.hide(Needs::answer("what {} does, which is not a shell script").with(path));
+            if mentions_server_program(&text) {
+                self.outcome
+                    .record_unfollowed_code(Needs::answer("what {} does, which is not a shell script").with(path));
             }
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };
         self.outcome.scripts.push(path.to_owned());
-        let parameters =
-            Parameters { zero: Text::from(path), list: call.arguments().to_vec(), rest: call.rest.clone() };
+        let parameters = PositionalParameters {
+            zero: PartialText::from(path),
+            list: call.arguments().to_vec(),
+            unknown_tail: call.unknown_tail.clone(),
+        };
         let is_missing = dialect == Dialect::Bash && !call.is_exec && self.image_lacks_program("bash", &state);
         let before = std::mem::replace(&mut self.dialect, dialect);
         let options = std::mem::replace(&mut state.options, options);
-        let run = |runner: &mut Self, state| runner.run_inner_shell(&text, parameters, call.is_exec, state);
-        let end = if is_missing { self.run_or_fail(state, run) } else { run(self, state) };
+        let run = |runner: &mut Self, state| runner.run_script_in_new_shell(&text, parameters, call.is_exec, state);
+        let end = if is_missing { self.run_possibly_missing_command(state, run) } else { run(self, state) };
         self.dialect = before;
-        end.map(|end| State { options, ..end })
+        end.map(|end| ShellState { options, ..end })
     }
 
     /// Runs `sh -c …`, `sh FILE …` or a shell that reads its script from standard input.
-    fn run_shell(&mut self, program: &str, call: &Call, mut state: State) -> Option<State> {
+    fn run_sh_or_bash(&mut self, program: &str, call: &ExpandedCommand, mut state: ShellState) -> Option<ShellState> {
         let before = self.dialect;
         self.dialect = if program == "bash" { Dialect::Bash } else { Dialect::Posix };
         let mut index = 1;
         let mut is_inline = false;
         let mut reads_input = false;
-        let mut options = Options::default();
-        while let Some(word) = call.known(index).filter(|word| word.starts_with(['-', '+']) && word.len() > 1) {
+        let mut options = ShellOptions::default();
+        while let Some(word) = call.known_word_at(index).filter(|word| word.starts_with(['-', '+']) && word.len() > 1) {
             index += 1;
             if word == "--" {
                 break;
@@ -178,83 +211,85 @@ impl Interpreter<'_> {
             if !is_long && word.contains(['l', 'O', 'k', 'n', 'r'])
                 || matches!(word, "--login" | "--rcfile" | "--init-file")
             {
-                self.outcome.hide(Needs::answer("what `{} {}` changes").with(program).with(word));
+                self.outcome.record_unfollowed_code(Needs::answer("what `{} {}` changes").with(program).with(word));
             }
             if is_long {
                 continue;
             }
             for letter in word.chars() {
-                options.set_letter(letter, word.starts_with('-'));
+                options.set_by_letter(letter, word.starts_with('-'));
             }
             if word.ends_with('o') {
-                options.set(call.known(index).unwrap_or_default(), word.starts_with('-'));
+                options.set_by_long_name(call.known_word_at(index).unwrap_or_default(), word.starts_with('-'));
                 index += 1;
             }
         }
         let before_options = std::mem::replace(&mut state.options, options);
         let end = if reads_input && !is_inline {
-            self.run_input(call, index, state)
+            self.run_script_from_stdin(call, index, state)
         } else {
-            self.run_script_of_shell(call, index, is_inline, state)
+            self.run_script_argument_of_shell(call, index, is_inline, state)
         };
-        let end = end.map(|end| State { options: before_options, ..end });
+        let end = end.map(|end| ShellState { options: before_options, ..end });
         self.dialect = before;
         end
     }
 
-    fn run_script_of_shell(
+    fn run_script_argument_of_shell(
         &mut self,
-        call: &Call,
+        call: &ExpandedCommand,
         script_index: usize,
         is_inline_script: bool,
-        state: State,
-    ) -> Option<State> {
+        state: ShellState,
+    ) -> Option<ShellState> {
         let Some(first) = call.words.get(script_index) else {
-            if call.rest.is_some() || is_inline_script {
+            if call.unknown_tail.is_some() || is_inline_script {
                 return self.run_unknown_program(call, &Needs::thing("its script"), state);
             }
-            return self.run_input(call, script_index, state);
+            return self.run_script_from_stdin(call, script_index, state);
         };
-        let Some(known) = first.known().map(str::to_owned) else {
-            return self.run_unknown_program(call, &first.needs(), state);
+        let Some(known) = first.as_known_str().map(str::to_owned) else {
+            return self.run_unknown_program(call, &first.missing_input(), state);
         };
-        let list: Vec<Text> = call.words.iter().skip(script_index + 1).cloned().collect();
+        let list: Vec<PartialText> = call.words.iter().skip(script_index + 1).cloned().collect();
         if is_inline_script {
             let (zero, list) = match list.split_first() {
                 Some((zero, list)) => (zero.clone(), list.to_vec()),
-                None if call.rest.is_some() => (Text::any(Needs::thing("$0")), Vec::new()),
-                None => (Text::from("sh"), Vec::new()),
+                None if call.unknown_tail.is_some() => (PartialText::fully_unknown(Needs::thing("$0")), Vec::new()),
+                None => (PartialText::from("sh"), Vec::new()),
             };
-            return self.run_inner_shell(
+            return self.run_script_in_new_shell(
                 &known,
-                Parameters { zero, list, rest: call.rest.clone() },
+                PositionalParameters { zero, list, unknown_tail: call.unknown_tail.clone() },
                 call.is_exec,
                 state,
             );
         }
-        let parameters = Parameters { zero: first.clone(), list, rest: call.rest.clone() };
-        let path = absolute(first, &state);
-        let Path::Known(path) = path else {
+        let parameters = PositionalParameters { zero: first.clone(), list, unknown_tail: call.unknown_tail.clone() };
+        let path = resolve_absolute_path(first, &state);
+        let ResolvedPath::Known(path) = path else {
             return self.run_unknown_program(call, &Needs::thing("the script {}").with(known), state);
         };
-        if let Some(known) = self.world.known_command(&path, &parameters.list) {
-            let inner = call.behind(script_index);
-            return self.run_known(&known, inner, state);
+        if let Some(known) = self.world.find_known_image_command(&path, &parameters.list) {
+            let inner = call.skip_words(script_index);
+            return self.run_known_image_command(&known, inner, state);
         }
-        match self.look(&path, &state) {
-            AtPath::File(content) => match content.text().as_ref().and_then(Text::known).map(str::to_owned) {
-                Some(text) => {
-                    self.outcome.scripts.push(path);
-                    self.run_inner_shell(&text, parameters, call.is_exec, state)
+        match self.look_up_path_and_record_read(&path, &state) {
+            PathEntry::File(content) => {
+                match content.text_if_certain().as_ref().and_then(PartialText::as_known_str).map(str::to_owned) {
+                    Some(text) => {
+                        self.outcome.scripts.push(path);
+                        self.run_script_in_new_shell(&text, parameters, call.is_exec, state)
+                    }
+                    None => self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state),
                 }
-                None => self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state),
-            },
-            AtPath::Missing | AtPath::Folder => {
-                self.outcome.missing_script = Some(path);
-                Some(State { status: Status::Failure, ..state })
             }
-            AtPath::Unknown(needs) => {
-                self.note_unread(&path, &needs);
+            PathEntry::Missing | PathEntry::Folder => {
+                self.outcome.missing_script = Some(path);
+                Some(ShellState { status: ExitStatus::Failure, ..state })
+            }
+            PathEntry::Unknown(needs) => {
+                self.record_unreadable_mounted_script(&path, &needs);
                 self.outcome.has_script = true;
                 self.run_unknown_program(call, &needs, state)
             }
@@ -263,37 +298,46 @@ impl Interpreter<'_> {
 
     /// Runs the script that a shell reads from its standard input. The positional parameters begin at
     /// `first_argument_index`.
-    fn run_input(&mut self, call: &Call, first_argument_index: usize, state: State) -> Option<State> {
+    fn run_script_from_stdin(
+        &mut self,
+        call: &ExpandedCommand,
+        first_argument_index: usize,
+        state: ShellState,
+    ) -> Option<ShellState> {
         let list = call.words.get(first_argument_index..).unwrap_or_default().to_vec();
-        let parameters = Parameters { list, rest: call.rest.clone(), ..Parameters::of_shell() };
-        match self.input(&state).known().map(str::to_owned) {
-            Some(text) => self.run_inner_shell(&text, parameters, call.is_exec, state),
+        let parameters = PositionalParameters {
+            list,
+            unknown_tail: call.unknown_tail.clone(),
+            ..PositionalParameters::without_arguments()
+        };
+        match self.read_stdin(&state).as_known_str().map(str::to_owned) {
+            Some(text) => self.run_script_in_new_shell(&text, parameters, call.is_exec, state),
             None => self.run_unknown_program(call, &Needs::thing("the script on its standard input"), state),
         }
     }
 
     /// Records that a script is mounted from an object such as a ConfigMap, but that its content is unknown.
-    pub(super) fn note_unread(&mut self, path: &str, needs: &Needs) {
-        if self.world.is_given(path) {
+    pub(super) fn record_unreadable_mounted_script(&mut self, path: &str, needs: &Needs) {
+        if self.world.is_in_read_only_mount(path) {
             self.outcome.has_script = true;
-            self.outcome.unread.get_or_insert_with(|| needs.clone());
-            self.outcome.hide(needs.clone());
+            self.outcome.unreadable_script.get_or_insert_with(|| needs.clone());
+            self.outcome.record_unfollowed_code(needs.clone());
         }
     }
 
     /// Runs a script in a new shell process, which sees only the exported variables.
-    fn run_inner_shell(
+    fn run_script_in_new_shell(
         &mut self,
         script: &str,
-        parameters: Parameters,
+        parameters: PositionalParameters,
         is_exec: bool,
-        mut state: State,
-    ) -> Option<State> {
-        let mut inner = self.fork(&state);
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        let mut inner = self.fork_state(&state);
         let world = self.world;
         for (name, variable) in inner.variables.iter_mut().filter(|(_, variable)| !variable.is_exported) {
-            if world.variable(name).known().is_some() {
-                *variable = Variable::exported(Value::Unset);
+            if world.environment_variable(name).as_known_str().is_some() {
+                *variable = ShellVariable::new_exported(VariableValue::Unset);
             }
         }
         inner.variables.retain(|_, variable| variable.is_exported);
@@ -303,88 +347,98 @@ impl Interpreter<'_> {
         inner.functions.clear();
         inner.shadowed.clear();
         inner.parameters = parameters;
-        let conditions = std::mem::take(&mut self.conditions);
-        let end = self.run_process(is_exec, inner, |runner, inner| runner.run_script(script, inner));
-        self.conditions = conditions;
-        Self::leave_subshell(&mut state, end?);
+        let conditions = std::mem::take(&mut self.condition_depth);
+        let end = self.run_in_new_process(is_exec, inner, |runner, inner| runner.run_whole_script(script, inner));
+        self.condition_depth = conditions;
+        Self::apply_subshell_effects(&mut state, end?);
         Some(state)
     }
 
     /// Parses and runs a whole script. The commands before a syntax error still run.
-    fn run_script(&mut self, script: &str, state: State) -> Option<State> {
+    fn run_whole_script(&mut self, script: &str, state: ShellState) -> Option<ShellState> {
         self.outcome.has_script = true;
         if self.dialect == Dialect::Bash {
             for name in ["BASH_ENV", "BASHOPTS", "SHELLOPTS"] {
-                let is_given = matches!(state.value(name, self.world), Value::Text(text) if text.known().is_some_and(|text| !text.is_empty()));
+                let is_given = matches!(state.read_variable(name, self.world), VariableValue::Text(text) if text.as_known_str().is_some_and(|text| !text.is_empty()));
                 if is_given {
-                    self.outcome.hide(Needs::answer("what {} changes").with(name));
+                    self.outcome.record_unfollowed_code(Needs::answer("what {} changes").with(name));
                 }
             }
         }
-        self.run_parsed(script, |runner, parsed| {
-            if let Some(broken) = &parsed.broken {
-                runner.outcome.hide(
+        self.parse_script_and_run(script, |runner, parsed| {
+            if let Some(broken) = &parsed.syntax_error {
+                runner.outcome.record_unfollowed_code(
                     Needs::thing("a script without a syntax error ({})")
-                        .because("a script has a syntax error ({})")
+                        .with_reason_clause("a script has a syntax error ({})")
                         .with(&broken.message),
                 );
             }
-            let may_end = runner.dialect == Dialect::Posix && parsed.bash_only.is_some() && runner.is_inner_shell();
+            let may_end =
+                runner.dialect == Dialect::Posix && parsed.first_bash_only_line.is_some() && runner.is_in_child_shell();
             let end = if may_end {
-                runner.run_or_end_midway(state, |runner, state| runner.run_list(&parsed.list, state))?
+                runner.run_script_that_may_abort(state, |runner, state| runner.run_list(&parsed.list, state))?
             } else {
                 runner.run_list(&parsed.list, state)?
             };
             // A shell exits when it reaches a syntax error.
-            if parsed.broken.is_some() { None } else { Some(end) }
+            if parsed.syntax_error.is_some() { None } else { Some(end) }
         })
     }
 
     /// Simulates an unknown program, which may change every writable file.
-    pub(super) fn run_unknown_program(&mut self, call: &Call, needs: &Needs, mut state: State) -> Option<State> {
-        let name = call.known(0);
-        self.outcome.searched.insert(ANY_FILE.to_owned());
+    pub(super) fn run_unknown_program(
+        &mut self,
+        call: &ExpandedCommand,
+        needs: &Needs,
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        let name = call.known_word_at(0);
+        self.outcome.inspected_files.insert(ANY_FILE.to_owned());
         for word in &call.words {
-            self.outcome.programs.extend(word.known().filter(|word| word.starts_with('/')).map(str::to_owned));
+            self.outcome
+                .unknown_programs
+                .extend(word.as_known_str().filter(|word| word.starts_with('/')).map(str::to_owned));
         }
-        let mentions_a_server = call.words.iter().any(|word| word.known().is_some_and(mentions_server));
+        let mentions_a_server = call.words.iter().any(|word| word.as_known_str().is_some_and(mentions_server_program));
         let replaces_shell = call.is_exec;
         if name.is_none() || mentions_a_server || replaces_shell {
-            self.outcome.hide(name.map_or_else(|| needs.clone(), |name| Needs::answer("what {} starts").with(name)));
+            self.outcome.record_unfollowed_code(
+                name.map_or_else(|| needs.clone(), |name| Needs::answer("what {} starts").with(name)),
+            );
         }
         if replaces_shell {
             return None;
         }
         let program = name.map_or_else(|| needs.clone(), |name| Needs::thing("{}").with(name));
-        state.files.forget_all(&program);
-        self.note_any();
+        state.files.mark_writable_files_unknown(&program);
+        self.record_write_to_any_file();
         if let Some(name) = name.filter(|name| state.has_server && base_name(name).ends_with(".sh")) {
-            self.change_server(name);
+            self.record_runtime_config_change(name);
         }
-        self.print_unknown(&program, &mut state);
-        Some(State { status: Status::Unknown, ..state })
+        self.print_unknown_output(&program, &mut state);
+        Some(ShellState { status: ExitStatus::Unknown, ..state })
     }
 }
 
 /// Returns true if the interpreter tracks the optional arguments of a program: a server, `exec` or a wrapper such as
 /// `env`.
-pub(super) fn takes_optional_words(program: &str) -> bool {
+pub(super) fn supports_optional_arguments(program: &str) -> bool {
     let base = base_name(program);
-    is_server(base) || program == "exec" || super::wrappers::is_wrapper(base)
+    is_server_program_name(base) || program == "exec" || super::wrappers::is_wrapper_program(base)
 }
 
 /// Returns true if the interpreter recognises a program by its file name, in whichever folder it is installed.
-fn is_plain_program(program_name: &str) -> bool {
+fn is_modelled_program(program_name: &str) -> bool {
     matches!(program_name, "sh" | "dash" | "ash" | "bash" | "redis-cli" | "valkey-cli" | "keydb-cli")
-        || super::wrappers::is_wrapper(program_name)
-        || HARMLESS.contains(&program_name)
-        || super::tools::is_tool(program_name)
+        || super::wrappers::is_wrapper_program(program_name)
+        || HARMLESS_PROGRAMS.contains(&program_name)
+        || super::tools::is_simulated_tool(program_name)
 }
 
 /// Returns the shell and options in a script's `#!` line; `None` if the line names another program or an unsupported
 /// option.
-fn interpreter_of(script: &str) -> Option<(Dialect, Options)> {
-    let mut options = Options::default();
+fn parse_shebang(script: &str) -> Option<(Dialect, ShellOptions)> {
+    let mut options = ShellOptions::default();
     let Some(rest) = script.strip_prefix("#!") else { return Some((Dialect::Posix, options)) };
     let line = rest.lines().next().unwrap_or_default();
     let mut words = line.split_whitespace();
@@ -401,7 +455,7 @@ fn interpreter_of(script: &str) -> Option<(Dialect, Options)> {
     for letter in words.flat_map(|word| word.chars()) {
         match letter {
             '-' | 'x' | 'v' => {}
-            'e' | 'f' | 'C' | 'u' => options.set_letter(letter, true),
+            'e' | 'f' | 'C' | 'u' => options.set_by_letter(letter, true),
             _ => return None,
         }
     }

@@ -1,14 +1,14 @@
 //! `read`, `mapfile` and the other builtins that set variables from input.
 
-use super::arrays::Element;
-use super::call::Call;
+use super::arrays::ArrayElement;
+use super::call::ExpandedCommand;
 use super::interpreter::Interpreter;
-use super::state::{State, Status, Value};
-use super::streams::Stream;
+use super::state::{ExitStatus, ShellState, VariableValue};
+use super::streams::ShellStream;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::text::Text;
-use crate::shell::tools::read_fields::{all_fields, read_fields};
+use crate::shell::text::PartialText;
+use crate::shell::tools::read_fields::{split_line_for_variables, split_line_into_fields};
 
 /// The variable names and options of a `read` command.
 struct ReadOptions {
@@ -21,7 +21,7 @@ struct ReadOptions {
 
 impl ReadOptions {
     /// Parses the arguments of `read`; `None` if an argument is unknown or unsupported.
-    fn of(call: &Call) -> Option<Self> {
+    fn from_read_command(call: &ExpandedCommand) -> Option<Self> {
         let mut read = Self { names: Vec::new(), is_raw: false, is_array: false };
         for word in call.known_arguments()? {
             match word.strip_prefix('-') {
@@ -39,16 +39,17 @@ impl ReadOptions {
 }
 
 impl Interpreter<'_> {
-    pub(super) fn run_read(&mut self, call: &Call, mut state: State) -> State {
-        let options = ReadOptions::of(call).filter(|options| !options.is_array || self.dialect == Dialect::Bash);
-        let ifs = match state.value("IFS", self.world) {
-            Value::Text(ifs) => ifs.known().map(str::to_owned),
-            Value::Unset => Some(" \t\n".to_owned()),
-            Value::Array(_) | Value::AnyArray(_) => None,
+    pub(super) fn run_read(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        let options =
+            ReadOptions::from_read_command(call).filter(|options| !options.is_array || self.dialect == Dialect::Bash);
+        let ifs = match state.read_variable("IFS", self.world) {
+            VariableValue::Text(ifs) => ifs.as_known_str().map(str::to_owned),
+            VariableValue::Unset => Some(" \t\n".to_owned()),
+            VariableValue::Array(_) | VariableValue::UnknownArray(_) => None,
         };
-        let input = match state.streams.get(0) {
-            Stream::Input(text) => Some(text),
-            Stream::Nowhere => Some(Text::default()),
+        let input = match state.streams.stream_of_descriptor(0) {
+            ShellStream::Input(text) => Some(text),
+            ShellStream::Null => Some(PartialText::default()),
             _ => None,
         };
         if let (Some(options), Some(ifs), Some(input)) = (options, ifs, input)
@@ -56,56 +57,68 @@ impl Interpreter<'_> {
             && (options.is_raw || !line.contains('\\'))
         {
             // If the input has no final line break, `read` still sets the variables, but fails.
-            state.status = Status::of(Some(rest.is_some()));
-            state.streams.open.insert(0, Stream::Input(rest.unwrap_or_default()));
+            state.status = ExitStatus::from_success(Some(rest.is_some()));
+            state.streams.open.insert(0, ShellStream::Input(rest.unwrap_or_default()));
             if let (true, [name]) = (options.is_array, options.names.as_slice()) {
-                let fields = all_fields(&line, &ifs).into_iter().map(|field| Element::One(Text::from(field)));
-                state.set(name, Value::Array(fields.collect()), self.world);
+                let fields = split_line_into_fields(&line, &ifs)
+                    .into_iter()
+                    .map(|field| ArrayElement::Certain(PartialText::from(field)));
+                state.set_variable(name, VariableValue::Array(fields.collect()), self.world);
                 return state;
             }
-            let values = read_fields(&line, &ifs, options.names.len());
+            let values = split_line_for_variables(&line, &ifs, options.names.len());
             for (name, value) in options.names.iter().zip(values) {
-                state.set(name, Value::Text(Text::from(value)), self.world);
+                state.set_variable(name, VariableValue::Text(PartialText::from(value)), self.world);
             }
             return state;
         }
-        let input = self.input(&state);
-        state.streams.open.insert(0, Stream::Unknown(input.needs()));
-        self.set_unknown_variables(call, state)
+        let input = self.read_stdin(&state);
+        state.streams.open.insert(0, ShellStream::Unknown(input.missing_input()));
+        self.mark_named_variables_unknown(call, state)
     }
 
     /// Runs bash's `mapfile -t NAME`, which stores each input line as an array element.
-    pub(super) fn run_mapfile(&mut self, call: &Call, mut state: State) -> State {
+    pub(super) fn run_mapfile(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let name = match call.known_arguments().as_deref() {
             Some(["-t", name]) if self.dialect == Dialect::Bash && !name.starts_with('-') => Some((*name).to_owned()),
             _ => None,
         };
-        let input = self.input(&state);
-        state.streams.open.insert(0, Stream::Input(Text::default()));
-        let (Some(name), Some(text)) = (name, input.known()) else { return self.set_unknown_variables(call, state) };
-        let lines = text.split_terminator('\n').map(|line| Element::One(Text::from(line)));
-        state.set(&name, Value::Array(lines.collect()), self.world);
-        State { status: Status::Success, ..state }
+        let input = self.read_stdin(&state);
+        state.streams.open.insert(0, ShellStream::Input(PartialText::default()));
+        let (Some(name), Some(text)) = (name, input.as_known_str()) else {
+            return self.mark_named_variables_unknown(call, state);
+        };
+        let lines = text.split_terminator('\n').map(|line| ArrayElement::Certain(PartialText::from(line)));
+        state.set_variable(&name, VariableValue::Array(lines.collect()), self.world);
+        ShellState { status: ExitStatus::Success, ..state }
     }
 
     /// Marks as unknown the variables that a command such as `read` or `getopts` may set.
-    pub(super) fn set_unknown_variables(&mut self, call: &Call, mut state: State) -> State {
+    pub(super) fn mark_named_variables_unknown(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let name = call.display_name();
         let Some(words) = call.known_arguments() else {
-            state.hide_variables(&Needs::thing("`{}`").with(&name));
-            return State { status: Status::Unknown, ..state };
+            state.mark_shell_environment_unknown(&Needs::thing("`{}`").with(&name));
+            return ShellState { status: ExitStatus::Unknown, ..state };
         };
         let words: Vec<String> = words.into_iter().map(str::to_owned).collect();
         for word in words.iter().filter(|word| !word.starts_with('-')) {
             let variable: String =
                 word.chars().take_while(|letter| letter.is_ascii_alphanumeric() || *letter == '_').collect();
             if !variable.is_empty() {
-                state.set(&variable, Value::AnyArray(Needs::answer("what `{}` reads").with(&name)), self.world);
+                state.set_variable(
+                    &variable,
+                    VariableValue::UnknownArray(Needs::answer("what `{}` reads").with(&name)),
+                    self.world,
+                );
             }
         }
         for variable in ["OPTARG", "OPTIND", "REPLY", "MAPFILE"] {
-            state.set(variable, Value::AnyArray(Needs::answer("what `{}` reads").with(&name)), self.world);
+            state.set_variable(
+                variable,
+                VariableValue::UnknownArray(Needs::answer("what `{}` reads").with(&name)),
+                self.world,
+            );
         }
-        State { status: Status::Unknown, ..state }
+        ShellState { status: ExitStatus::Unknown, ..state }
     }
 }

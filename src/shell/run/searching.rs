@@ -4,19 +4,19 @@
 //! recorded. For example, a password that `sed` extracts from redis.conf must stay in that file and not move behind an
 //! `include`.
 
-use super::call::Call;
-use super::clients::SENDERS;
-use super::content::Content;
+use super::call::ExpandedCommand;
+use super::clients::SOCKET_PROGRAMS;
+use super::content::FileContent;
 use super::interpreter::Interpreter;
-use super::paths::{Path, absolute};
-use super::state::State;
-use super::world::AtPath;
+use super::paths::{ResolvedPath, resolve_absolute_path};
+use super::state::ShellState;
+use super::world::PathEntry;
 
 /// The path that stands for all files, when it is unknown which files a command reads.
 pub(crate) const ANY_FILE: &str = "/";
 
 /// Commands that copy, create or remove files, or change their permissions, without interpreting their text.
-const COPYING: [&str; 14] = [
+const NON_INSPECTING_PROGRAMS: [&str; 14] = [
     "cat", "chgrp", "chmod", "chown", "cp", "echo", "envsubst", "install", "mkdir", "mv", "printf", "rm", "tee",
     "touch",
 ];
@@ -24,42 +24,42 @@ const COPYING: [&str; 14] = [
 impl Interpreter<'_> {
     /// Returns the file at `path` for a command that inspects its text. Records as inspected both `path` and the
     /// mounted file that it was copied from.
-    pub(super) fn search_file(&mut self, path: &str, state: &State) -> AtPath {
-        let entry = self.look(path, state);
-        self.outcome.searched.insert(path.to_owned());
-        if let AtPath::File(Content { origin: Some(origin), .. }) = &entry {
-            self.outcome.searched.insert(origin.to_string());
+    pub(super) fn read_file_and_record_inspection(&mut self, path: &str, state: &ShellState) -> PathEntry {
+        let entry = self.look_up_path_and_record_read(path, state);
+        self.outcome.inspected_files.insert(path.to_owned());
+        if let PathEntry::File(FileContent { origin: Some(origin), .. }) = &entry {
+            self.outcome.inspected_files.insert(origin.to_string());
         }
         entry
     }
 
     /// Records the files and folders in a command's arguments as inspected, unless the program only copies data.
-    pub(super) fn note_operands(&mut self, program: &str, call: &Call, state: &State) {
-        if COPYING.contains(&program) || SENDERS.contains(&program) {
+    pub(super) fn record_operands_as_inspected(&mut self, program: &str, call: &ExpandedCommand, state: &ShellState) {
+        if NON_INSPECTING_PROGRAMS.contains(&program) || SOCKET_PROGRAMS.contains(&program) {
             return;
         }
         for word in call.arguments() {
-            if self.is_exhausted() {
+            if self.is_budget_exhausted() {
                 return;
             }
-            if let Path::Known(path) = absolute(word, state) {
-                self.note(&path);
-                self.outcome.searched.insert(path);
+            if let ResolvedPath::Known(path) = resolve_absolute_path(word, state) {
+                self.charge_budget_for_recording_path(&path);
+                self.outcome.inspected_files.insert(path);
             }
-            self.note_paths_in(word.known_start());
+            self.record_paths_in_text_as_inspected(word.known_prefix());
         }
     }
 
     /// Records as inspected the absolute paths inside a text, such as `--file=/etc/redis/redis.conf` or a command that
     /// runs later.
-    pub(super) fn note_paths_in(&mut self, text: &str) {
-        for path in text.split(ends_path).filter(|word| word.len() > 1 && word.starts_with('/')) {
-            self.note(path);
-            self.outcome.searched.insert(path.trim_end_matches('/').to_owned());
+    pub(super) fn record_paths_in_text_as_inspected(&mut self, text: &str) {
+        for path in text.split(is_path_delimiter).filter(|word| word.len() > 1 && word.starts_with('/')) {
+            self.charge_budget_for_recording_path(path);
+            self.outcome.inspected_files.insert(path.trim_end_matches('/').to_owned());
         }
     }
 }
 
-fn ends_path(character: char) -> bool {
+fn is_path_delimiter(character: char) -> bool {
     character.is_whitespace() || "'\"`=:;,|&<>()".contains(character)
 }

@@ -1,51 +1,58 @@
 //! `sed`, and the shell functions in images that are built on `sed`.
 
-use super::call::Call;
-use super::content::Content;
+use super::call::ExpandedCommand;
+use super::content::FileContent;
 use super::interpreter::Interpreter;
-use super::paths::{Path, absolute};
-use super::state::{State, Status};
-use super::world::AtPath;
+use super::paths::{ResolvedPath, resolve_absolute_path};
+use super::state::{ExitStatus, ShellState};
+use super::world::PathEntry;
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::sed::{Program, SedCall};
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::sed::{SedCall, SedProgram};
 
 impl Interpreter<'_> {
-    pub(super) fn run_sed(&mut self, call: &Call, mut state: State) -> State {
-        if let Some(password) = self.escape_password(call, &state) {
+    pub(super) fn run_sed(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        if let Some(password) = self.simulate_sed_escaping_password(call, &state) {
             return self.print_and_succeed(&password, state);
         }
-        let Some(sed) = Some(call.arguments()).filter(|words| self.compile(words)).and_then(SedCall::read) else {
+        let Some(sed) = Some(call.arguments())
+            .filter(|words| self.try_charge_budget_for_compiling_regexes(words))
+            .and_then(SedCall::parse_arguments)
+        else {
             // The arguments could not be parsed, so any of them may name a file that `sed` changes.
-            return self.forget_words("sed", call, state);
+            return self.mark_argument_paths_unknown("sed", call, state);
         };
-        if sed.may_write_others {
-            state.files.forget_all(&Needs::thing("sed"));
-            self.note_any();
+        if sed.may_write_other_files {
+            state.files.mark_writable_files_unknown(&Needs::thing("sed"));
+            self.record_write_to_any_file();
         }
         if !sed.in_place {
-            return self.run_sed_filter(&sed, call, state);
+            return self.run_sed_to_stdout(&sed, call, state);
         }
-        state.status = Status::Success;
+        state.status = ExitStatus::Success;
         for file in &sed.files {
-            let path = absolute(file, &state);
-            let Path::Known(path) = path else {
-                self.forget_file(&path, &Needs::thing("sed"), &mut state);
-                state.status = Status::Unknown;
+            let path = resolve_absolute_path(file, &state);
+            let ResolvedPath::Known(path) = path else {
+                self.mark_file_unknown(&path, &Needs::thing("sed"), &mut state);
+                state.status = ExitStatus::Unknown;
                 continue;
             };
             if let Some(suffix) = &sed.backup_suffix {
-                self.forget_file(&Path::Known(format!("{path}{suffix}")), &Needs::thing("sed"), &mut state);
+                self.mark_file_unknown(
+                    &ResolvedPath::Known(format!("{path}{suffix}")),
+                    &Needs::thing("sed"),
+                    &mut state,
+                );
             }
-            match (self.look(&path, &state), &sed.program) {
-                (AtPath::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
-                    self.edit_file(&path, &content, program, call, &mut state);
+            match (self.look_up_path_and_record_read(&path, &state), &sed.program) {
+                (PathEntry::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
+                    self.edit_file_with_sed(&path, &content, program, call, &mut state);
                 }
-                (AtPath::Missing, _) => state.status = Status::Failure,
-                _ if self.world.is_writable(&path) == Some(false) => state.status = Status::Failure,
+                (PathEntry::Missing, _) => state.status = ExitStatus::Failure,
+                _ if self.world.is_writable(&path) == Some(false) => state.status = ExitStatus::Failure,
                 _ => {
-                    self.forget_file(&Path::Known(path), &Needs::thing("sed"), &mut state);
-                    state.status = Status::Unknown;
+                    self.mark_file_unknown(&ResolvedPath::Known(path), &Needs::thing("sed"), &mut state);
+                    state.status = ExitStatus::Unknown;
                 }
             }
         }
@@ -54,79 +61,93 @@ impl Interpreter<'_> {
 
     /// Returns the output of `sed 's/[\/&]/\\&/g'` for an unknown password, which is still one word after escaping;
     /// `None` for any other script or input.
-    fn escape_password(&mut self, call: &Call, state: &State) -> Option<Text> {
+    fn simulate_sed_escaping_password(&mut self, call: &ExpandedCommand, state: &ShellState) -> Option<PartialText> {
         let words = call.known_arguments()?;
         let (["-e", script] | [script]) = words.as_slice() else { return None };
         if !script.starts_with("s/[") || !script.ends_with("]/\\\\&/g") {
             return None;
         }
-        let input = self.input(state);
-        (input.clone().without_final_newlines().shape() == Shape::Token).then_some(input)
+        let input = self.read_stdin(state);
+        (input.clone().without_trailing_newlines().overall_shape() == TextShape::Token).then_some(input)
     }
 
-    fn edit_file(&mut self, path: &str, content: &Content, program: &Program, call: &Call, state: &mut State) {
-        if !content.parts().iter().all(|part| self.search(call.arguments(), &part.text)) {
+    fn edit_file_with_sed(
+        &mut self,
+        path: &str,
+        content: &FileContent,
+        program: &SedProgram,
+        call: &ExpandedCommand,
+        state: &mut ShellState,
+    ) {
+        if !content.segments().iter().all(|part| self.try_charge_budget_for_regex_search(call.arguments(), &part.text))
+        {
             return;
         }
-        state.files.unlink(path, self.world); // `sed -i` replaces the old file with a new one.
-        let edited = match content.text() {
-            Some(text) => Some(Content::from(program.apply_text(&text))),
-            None if program.looks_at_single_lines() => Some(content.map_lines(|text| program.apply_text(text))),
+        state.files.remove_link_record(path, self.world); // `sed -i` replaces the old file with a new one.
+        let edited = match content.text_if_certain() {
+            Some(text) => Some(FileContent::from(program.apply_to_text(&text))),
+            None if program.edits_lines_independently() => Some(content.map_lines(|text| program.apply_to_text(text))),
             None => None,
         };
         match edited {
             // If `sed` changed nothing, the original content is kept, with its record of the mounted source file.
-            Some(edited) if content.text().is_some_and(|text| edited.text() == Some(text)) => {
-                self.write(path, content.clone(), state);
+            Some(edited) if content.text_if_certain().is_some_and(|text| edited.text_if_certain() == Some(text)) => {
+                self.overwrite_file(path, content.clone(), state);
             }
-            Some(edited) => self.write(path, edited, state),
-            None => self.forget_file(&Path::Known(path.to_owned()), &Needs::thing("sed"), state),
+            Some(edited) => self.overwrite_file(path, edited, state),
+            None => self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &Needs::thing("sed"), state),
         }
     }
 
-    fn run_sed_filter(&mut self, sed: &SedCall, call: &Call, state: State) -> State {
-        let mut input = Text::default();
+    fn run_sed_to_stdout(&mut self, sed: &SedCall, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let mut input = PartialText::default();
         for file in &sed.files {
-            match self.read_operand(file, &state) {
-                Some(text) => drop(self.extend(&mut input, &text)),
-                None => return self.end_unknown("sed", state),
+            match self.read_file_operand(file, &state) {
+                Some(text) => drop(self.append_within_budget(&mut input, &text)),
+                None => return self.finish_with_unknown_output_and_status("sed", state),
             }
         }
         if sed.files.is_empty() {
-            input = self.input(&state);
+            input = self.read_stdin(&state);
         }
         match &sed.program {
-            Some(program) if self.search(call.arguments(), &input) => {
-                let output = program.apply_text(&input);
+            Some(program) if self.try_charge_budget_for_regex_search(call.arguments(), &input) => {
+                let output = program.apply_to_text(&input);
                 self.print_and_succeed(&output, state)
             }
-            _ => self.end_unknown("sed", state),
+            _ => self.finish_with_unknown_output_and_status("sed", state),
         }
     }
 
     /// Runs Bitnami's `replace_in_file FILE PATTERN WITH [POSIX]`. The pattern is an extended regex unless `POSIX` is
     /// `false`.
-    pub(super) fn replace_in_file(&mut self, call: &Call, mut state: State) -> State {
+    pub(super) fn run_bitnami_replace_in_file(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let Some(file) = call.words.get(1) else { return state };
-        let path = absolute(file, &state);
-        let (Path::Known(path), Some(pattern), Some(replacement)) = (&path, call.known(2), call.words.get(3)) else {
-            self.forget_file(&path, &Needs::thing("replace_in_file"), &mut state);
+        let path = resolve_absolute_path(file, &state);
+        let (ResolvedPath::Known(path), Some(pattern), Some(replacement)) =
+            (&path, call.known_word_at(2), call.words.get(3))
+        else {
+            self.mark_file_unknown(&path, &Needs::thing("replace_in_file"), &mut state);
             return state;
         };
-        self.compile(call.arguments());
+        self.try_charge_budget_for_compiling_regexes(call.arguments());
         let path = path.clone();
         // Bitnami's images have GNU sed, in which `\s` matches whitespace.
         let pattern = pattern.replace("\\s", "[[:space:]]");
-        let program = Program::replacing(&pattern, replacement, call.known(4) != Some("false"));
-        match (self.look(&path, &state), program) {
-            (AtPath::File(content), Some(program))
-                if program.looks_at_single_lines()
-                    && content.parts().iter().all(|part| self.search(call.arguments(), &part.text)) =>
+        let program =
+            SedProgram::from_global_substitution(&pattern, replacement, call.known_word_at(4) != Some("false"));
+        match (self.look_up_path_and_record_read(&path, &state), program) {
+            (PathEntry::File(content), Some(program))
+                if program.edits_lines_independently()
+                    && content
+                        .segments()
+                        .iter()
+                        .all(|part| self.try_charge_budget_for_regex_search(call.arguments(), &part.text)) =>
             {
-                let edited = content.map_lines(|text| program.apply_text(text));
-                self.write(&path, edited, &mut state);
+                let edited = content.map_lines(|text| program.apply_to_text(text));
+                self.overwrite_file(&path, edited, &mut state);
             }
-            _ => self.forget_file(&Path::Known(path), &Needs::thing("replace_in_file"), &mut state),
+            _ => self.mark_file_unknown(&ResolvedPath::Known(path), &Needs::thing("replace_in_file"), &mut state),
         }
         state
     }

@@ -2,54 +2,56 @@
 
 use std::sync::Arc;
 
-use super::arrays::{self, Element};
-use super::call::Call;
-use super::field::Field;
-use super::interpreter::{Frame, Interpreter};
-use super::state::{Parameters, State, Status, Value, Variable};
+use super::arrays::{self, ArrayElement};
+use super::call::ExpandedCommand;
+use super::field::ExpandedField;
+use super::interpreter::{Interpreter, JumpTarget};
+use super::state::{ExitStatus, PositionalParameters, ShellState, ShellVariable, VariableValue};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{AssignedValue, Assignment, Command, CommandKind, Part, Redirect, RedirectKind, Word};
-use crate::shell::text::Text;
+use crate::shell::syntax::{
+    AssignedValue, CommandKind, Redirect, RedirectKind, ShellCommand, ShellWord, VariableAssignment, WordPart,
+};
+use crate::shell::text::PartialText;
 
 impl Interpreter<'_> {
-    pub(super) fn run_simple(&mut self, command: &Command, mut state: State) -> Option<State> {
+    pub(super) fn run_simple_command(&mut self, command: &ShellCommand, mut state: ShellState) -> Option<ShellState> {
         let CommandKind::Simple { assignments, words } = &command.kind else { return Some(state) };
-        let fields = self.expand_words(words, &mut state)?;
-        let call = Call::new(fields);
+        let fields = self.expand_words_to_fields(words, &mut state)?;
+        let call = ExpandedCommand::new(fields);
         let appends = self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append);
         if appends && !call.words.is_empty() {
             // dash does not support `NAME+=value`, and treats it as the name of a command.
-            self.outcome.hide(
+            self.outcome.record_unfollowed_code(
                 Needs::thing("a command without a `+=` before it")
-                    .because("the start script has a `+=` before a command"),
+                    .with_reason_clause("the start script has a `+=` before a command"),
             );
         }
-        if call.words.is_empty() && call.rest.is_none() {
-            return self.run_assignments(command, assignments, state);
+        if call.words.is_empty() && call.unknown_tail.is_none() {
+            return self.run_assignments_without_command(command, assignments, state);
         }
-        if call.known(0) == Some("exec") && call.words.len() == 1 && call.rest.is_none() {
-            return self.keep_redirected(&command.redirects, state);
+        if call.known_word_at(0) == Some("exec") && call.words.len() == 1 && call.unknown_tail.is_none() {
+            return self.apply_redirects_permanently(&command.redirects, state);
         }
-        state.substituted = None;
-        let is_builtin = call.known(0).is_some_and(is_special_builtin);
+        state.substitution_status = None;
+        let is_builtin = call.known_word_at(0).is_some_and(is_special_builtin);
         let is_special = is_builtin && self.dialect == Dialect::Posix;
-        let before = self.set_for_command(assignments, &mut state)?;
-        self.hide_late_values(command, assignments, &mut state);
-        state.substituted = None;
-        let state = self.mind_read_only(state);
-        let run = |runner: &mut Self, state| runner.run_call(call, state);
+        let before = self.set_variables_for_one_command(assignments, &mut state)?;
+        self.mark_redirect_dependent_values_unknown(command, assignments, &mut state);
+        state.substitution_status = None;
+        let state = self.report_read_only_assignment(state);
+        let run = |runner: &mut Self, state| runner.run_expanded_command(call, state);
         let end = if is_builtin {
-            self.run_redirected(&command.redirects, state, Self::end_refused, run)
+            self.run_with_redirects(&command.redirects, state, Self::handle_failed_redirect_of_special_builtin, run)
         } else {
-            self.run_redirected(&command.redirects, state, |_, state| Some(state), run)
+            self.run_with_redirects(&command.redirects, state, |_, state| Some(state), run)
         };
         let mut end = end?;
         for (name, variable) in before {
             if is_special {
                 // After a special builtin, dash keeps the assigned value, while bash restores the old one.
                 let needs = Needs::thing("the value of {}, which `sh` keeps or not").with(&name);
-                end.set(&name, Value::Text(Text::any(needs)), self.world);
+                end.set_variable(&name, VariableValue::Text(PartialText::fully_unknown(needs)), self.world);
                 continue;
             }
             match variable {
@@ -62,52 +64,66 @@ impl Interpreter<'_> {
 
     /// Marks assigned values as unknown if they contain a command substitution and a redirection may write a file. bash
     /// runs the substitution before the redirection, and dash runs it afterwards.
-    fn hide_late_values(&self, command: &Command, assignments: &[Assignment], state: &mut State) {
-        let is_late = self.dialect == Dialect::Posix && command.redirects.iter().any(opens_file);
-        if !is_late || state.substituted.is_none() {
+    fn mark_redirect_dependent_values_unknown(
+        &self,
+        command: &ShellCommand,
+        assignments: &[VariableAssignment],
+        state: &mut ShellState,
+    ) {
+        let is_late = self.dialect == Dialect::Posix && command.redirects.iter().any(redirect_may_write_file);
+        if !is_late || state.substitution_status.is_none() {
             return;
         }
         for assignment in assignments {
             let needs =
                 Needs::thing("the value of {}, which is read before a redirection or after it").with(&assignment.name);
-            state.set(&assignment.name, Value::Text(Text::any(needs)), self.world);
+            state.set_variable(&assignment.name, VariableValue::Text(PartialText::fully_unknown(needs)), self.world);
         }
     }
 
     /// Runs assignments without a command. The variables persist, as do the files that the redirections create. The
     /// exit status is that of the last command substitution.
-    fn run_assignments(&mut self, command: &Command, assignments: &[Assignment], mut state: State) -> Option<State> {
+    fn run_assignments_without_command(
+        &mut self,
+        command: &ShellCommand,
+        assignments: &[VariableAssignment],
+        mut state: ShellState,
+    ) -> Option<ShellState> {
         for assignment in assignments {
-            self.assign(assignment, &mut state)?;
+            self.run_assignment(assignment, &mut state)?;
         }
-        self.hide_late_values(command, assignments, &mut state);
-        state.status = state.substituted.take().unwrap_or(Status::Success);
+        self.mark_redirect_dependent_values_unknown(command, assignments, &mut state);
+        state.status = state.substitution_status.take().unwrap_or(ExitStatus::Success);
         if self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append) {
-            state.status = Status::Unknown;
+            state.status = ExitStatus::Unknown;
         }
         let mut state =
-            self.run_redirected(&command.redirects, state, |_, state| Some(state), |_, state| Some(state))?;
-        state.substituted = None;
-        if self.dialect == Dialect::Posix && !command.redirects.is_empty() && state.status != Status::Success {
+            self.run_with_redirects(&command.redirects, state, |_, state| Some(state), |_, state| Some(state))?;
+        state.substitution_status = None;
+        if self.dialect == Dialect::Posix && !command.redirects.is_empty() && state.status != ExitStatus::Success {
             for assignment in assignments {
                 // If the redirection fails, bash sets the variable and dash does not.
-                state.set(&assignment.name, Value::Text(Text::any(Needs::variable(&assignment.name))), self.world);
+                state.set_variable(
+                    &assignment.name,
+                    VariableValue::Text(PartialText::fully_unknown(Needs::variable(&assignment.name))),
+                    self.world,
+                );
             }
         }
-        self.end_on_failure(state)
+        self.exit_if_errexit_applies(state)
     }
 
     /// Applies the assignments in `NAME=value command`. Returns the previous variables, to be restored after the
     /// command.
-    fn set_for_command(
+    fn set_variables_for_one_command(
         &mut self,
-        assignments: &[Assignment],
-        state: &mut State,
-    ) -> Option<Vec<(String, Option<Variable>)>> {
+        assignments: &[VariableAssignment],
+        state: &mut ShellState,
+    ) -> Option<Vec<(String, Option<ShellVariable>)>> {
         let mut before = Vec::new();
         for assignment in assignments {
             before.push((assignment.name.clone(), state.variables.get(&assignment.name).cloned()));
-            self.assign(assignment, state)?;
+            self.run_assignment(assignment, state)?;
             if let Some(variable) = state.variables.get_mut(&assignment.name) {
                 variable.is_exported = true;
             }
@@ -117,43 +133,45 @@ impl Interpreter<'_> {
     }
 
     /// Runs one variable assignment; `None` if the execution path ends.
-    pub(super) fn assign(&mut self, assignment: &Assignment, state: &mut State) -> Option<()> {
+    pub(super) fn run_assignment(&mut self, assignment: &VariableAssignment, state: &mut ShellState) -> Option<()> {
         let name = &assignment.name;
         let value = match &assignment.value {
-            AssignedValue::Array(elements) => self.array(name, elements, assignment.is_append, state)?,
+            AssignedValue::Array(elements) => self.build_assigned_array(name, elements, assignment.is_append, state)?,
             AssignedValue::Word(word) => {
-                let text = self.expand_text(word, state)?;
+                let text = self.expand_word_without_splitting(word, state)?;
                 match &assignment.index {
-                    Some(index) => self.with_element(name, index, text, state)?,
+                    Some(index) => self.build_array_with_element_set(name, index, text, state)?,
                     None if assignment.is_append && self.dialect == Dialect::Posix => {
                         let needs = Needs::thing("the value of {}, to which only bash appends by `+=`").with(name);
-                        Value::Text(Text::any(needs))
+                        VariableValue::Text(PartialText::fully_unknown(needs))
                     }
-                    None if assignment.is_append => self.appended(state.value(name, self.world), &text)?,
-                    None => Value::Text(text),
+                    None if assignment.is_append => {
+                        self.append_to_value(state.read_variable(name, self.world), &text)?
+                    }
+                    None => VariableValue::Text(text),
                 }
             }
         };
-        if !self.world.meter().keep(name.len() + value.weight()) {
+        if !self.world.budget_meter().keep(name.len() + value.clone_size_in_bytes()) {
             return None;
         }
-        state.set(name, value, self.world);
+        state.set_variable(name, value, self.world);
         Some(())
     }
 
-    fn array(
+    fn build_assigned_array(
         &mut self,
         name: &str,
-        elements: &[(Option<Word>, Word)],
+        elements: &[(Option<ShellWord>, ShellWord)],
         is_append: bool,
-        state: &mut State,
-    ) -> Option<Value> {
+        state: &mut ShellState,
+    ) -> Option<VariableValue> {
         let mut unknown_reason: Option<Needs> = None;
-        let mut list = match (is_append, state.value(name, self.world)) {
-            (false, _) | (true, Value::Unset) => Vec::new(),
-            (true, Value::Array(list)) => list,
-            (true, Value::Text(text)) if text.known().is_some() => vec![Element::One(text)],
-            (true, Value::Text(_) | Value::AnyArray(_)) => {
+        let mut list = match (is_append, state.read_variable(name, self.world)) {
+            (false, _) | (true, VariableValue::Unset) => Vec::new(),
+            (true, VariableValue::Array(list)) => list,
+            (true, VariableValue::Text(text)) if text.as_known_str().is_some() => vec![ArrayElement::Certain(text)],
+            (true, VariableValue::Text(_) | VariableValue::UnknownArray(_)) => {
                 unknown_reason = Some(Needs::thing("the elements of {}").with(name));
                 Vec::new()
             }
@@ -163,96 +181,102 @@ impl Interpreter<'_> {
                 unknown_reason = Some(Needs::thing("the elements of {}").with(name));
             }
             // Each word is expanded even if the array is unknown, because command substitutions have side effects.
-            for field in self.expand_words(std::slice::from_ref(word), state)? {
+            for field in self.expand_words_to_fields(std::slice::from_ref(word), state)? {
                 match field {
-                    Field::One(text) => list.push(Element::One(text)),
-                    Field::Maybe(texts) => list.push(Element::Maybe(texts)),
-                    Field::Any(unknown) => unknown_reason = Some(unknown.needs),
+                    ExpandedField::Single(text) => list.push(ArrayElement::Certain(text)),
+                    ExpandedField::Optional(texts) => list.push(ArrayElement::Optional(texts)),
+                    ExpandedField::UnknownWords(unknown) => unknown_reason = Some(unknown.needs),
                 }
             }
         }
-        Some(unknown_reason.map_or(Value::Array(list), Value::AnyArray))
+        Some(unknown_reason.map_or(VariableValue::Array(list), VariableValue::UnknownArray))
     }
 
     /// Returns `value` with `suffix` appended, as `NAME+=suffix` does; `None` if the budget is exhausted.
-    fn appended(&self, value: Value, suffix: &Text) -> Option<Value> {
+    fn append_to_value(&self, value: VariableValue, suffix: &PartialText) -> Option<VariableValue> {
         Some(match value {
-            Value::Text(mut before) => {
-                self.extend(&mut before, suffix).then_some(())?;
-                Value::Text(before)
+            VariableValue::Text(mut before) => {
+                self.append_within_budget(&mut before, suffix).then_some(())?;
+                VariableValue::Text(before)
             }
-            Value::Unset => Value::Text(suffix.clone()),
-            Value::Array(mut list) => {
-                let Some(Element::One(first)) = list.first_mut() else {
-                    return Some(Value::AnyArray(Needs::thing("the elements of an array")));
+            VariableValue::Unset => VariableValue::Text(suffix.clone()),
+            VariableValue::Array(mut list) => {
+                let Some(ArrayElement::Certain(first)) = list.first_mut() else {
+                    return Some(VariableValue::UnknownArray(Needs::thing("the elements of an array")));
                 };
-                self.extend(first, suffix).then_some(())?;
-                Value::Array(list)
+                self.append_within_budget(first, suffix).then_some(())?;
+                VariableValue::Array(list)
             }
-            value @ Value::AnyArray(_) => value,
+            value @ VariableValue::UnknownArray(_) => value,
         })
     }
 
     /// Returns the value of the array `name` after the assignment `name[index]=text`.
-    fn with_element(&mut self, name: &str, index: &Word, text: Text, state: &mut State) -> Option<Value> {
-        let mut list = match state.value(name, self.world) {
-            Value::Array(list) => list,
-            Value::Unset => Vec::new(),
-            Value::Text(_) | Value::AnyArray(_) => {
-                return Some(Value::AnyArray(Needs::thing("the elements of {}").with(name)));
+    fn build_array_with_element_set(
+        &mut self,
+        name: &str,
+        index: &ShellWord,
+        text: PartialText,
+        state: &mut ShellState,
+    ) -> Option<VariableValue> {
+        let mut list = match state.read_variable(name, self.world) {
+            VariableValue::Array(list) => list,
+            VariableValue::Unset => Vec::new(),
+            VariableValue::Text(_) | VariableValue::UnknownArray(_) => {
+                return Some(VariableValue::UnknownArray(Needs::thing("the elements of {}").with(name)));
             }
         };
-        match self.index(index, list.len(), state)? {
-            Some(position) if position < arrays::leading(&list).len() => {
+        match self.evaluate_array_index(index, list.len(), state)? {
+            Some(position) if position < arrays::list_leading_certain_elements(&list).len() => {
                 if let Some(element) = list.get_mut(position) {
-                    *element = Element::One(text);
+                    *element = ArrayElement::Certain(text);
                 }
             }
-            Some(position) if position == list.len() && arrays::certain(&list).is_some() => {
-                list.push(Element::One(text))
+            Some(position) if position == list.len() && arrays::list_elements_if_all_certain(&list).is_some() => {
+                list.push(ArrayElement::Certain(text))
             }
-            _ => return Some(Value::AnyArray(Needs::thing("the elements of {}").with(name))),
+            _ => return Some(VariableValue::UnknownArray(Needs::thing("the elements of {}").with(name))),
         }
-        Some(Value::Array(list))
+        Some(VariableValue::Array(list))
     }
 
     /// Runs a command that another command invokes. The nesting is limited, because `command command …` adds a level
     /// for each word.
-    pub(super) fn run_named(&mut self, call: Call, state: State) -> Option<State> {
-        self.descend(|runner| runner.run_call(call, state))
+    pub(super) fn run_nested_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
+        self.run_within_depth_limit(|runner| runner.run_expanded_command(call, state))
     }
 
     /// Runs an expanded command as a function, a builtin or a program.
-    pub(super) fn run_call(&mut self, call: Call, state: State) -> Option<State> {
-        self.read_through(&call.words).then_some(())?;
+    pub(super) fn run_expanded_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
+        self.try_charge_budget_for_reading(&call.words).then_some(())?;
         let Some(first) = call.words.first() else {
             // All words are unknown, so there may be no command at all.
-            let needs = call.rest.clone().map_or_else(|| Needs::thing("its name"), |rest| rest.needs);
+            let needs = call.unknown_tail.clone().map_or_else(|| Needs::thing("its name"), |rest| rest.needs);
             return self.run_unknown_program(&call, &needs, state);
         };
-        let may_take_optional = first.known().is_some_and(super::programs::takes_optional_words);
-        let call = if may_take_optional { call } else { call.without_optional() };
+        let may_take_optional = first.as_known_str().is_some_and(super::programs::supports_optional_arguments);
+        let call = if may_take_optional { call } else { call.with_optional_words_as_unknown() };
         let Some(first) = call.words.first() else { return Some(state) };
-        let Some(name) = first.known().map(str::to_owned) else {
-            let needs = first.needs();
+        let Some(name) = first.as_known_str().map(str::to_owned) else {
+            let needs = first.missing_input();
             return self.run_unknown_program(&call, &needs, state);
         };
-        if !call.is_program && !name.contains('/') {
+        if !call.skips_functions && !name.contains('/') {
             match state.functions.get(&name).cloned() {
-                Some(Some(body)) if self.world.known_command(&name, call.arguments()).is_none() => {
-                    return self.call_function(&body, &call, state);
+                Some(Some(body)) if self.world.find_known_image_command(&name, call.arguments()).is_none() => {
+                    return self.call_shell_function(&body, &call, state);
                 }
                 Some(None) => {
                     let mut state = state;
-                    self.outcome.hide(Needs::thing("the body of function {}").with(name));
-                    self.forget_state(&mut state, &Needs::thing("a function whose body is not known"));
+                    self.outcome.record_unfollowed_code(Needs::thing("the body of function {}").with(name));
+                    self.mark_whole_state_unknown(&mut state, &Needs::thing("a function whose body is not known"));
                     return Some(state);
                 }
                 _ => {}
             }
         }
-        if let Some(known) = self.world.known_command(&name, call.arguments()) {
-            return self.run_known(&known, call, state);
+        if let Some(known) = self.world.find_known_image_command(&name, call.arguments()) {
+            return self.run_known_image_command(&known, call, state);
         }
         match self.run_builtin(&name, call, state) {
             Ok(end) => end,
@@ -263,36 +287,44 @@ impl Interpreter<'_> {
         }
     }
 
-    fn call_function(&mut self, body: &Arc<Command>, call: &Call, mut state: State) -> Option<State> {
-        self.world.meter().work(state.parameters.weight() + call.weight());
+    fn call_shell_function(
+        &mut self,
+        body: &Arc<ShellCommand>,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> Option<ShellState> {
+        self.world.budget_meter().work(state.parameters.clone_size_in_bytes() + call.clone_size_in_bytes());
         let before = state.parameters.clone();
-        state.parameters =
-            Parameters { zero: before.zero.clone(), list: call.arguments().to_vec(), rest: call.rest.clone() };
+        state.parameters = PositionalParameters {
+            zero: before.zero.clone(),
+            list: call.arguments().to_vec(),
+            unknown_tail: call.unknown_tail.clone(),
+        };
         state.shadowed.push(std::collections::BTreeMap::new());
         let depth = state.shadowed.len();
-        self.frames.push(Frame::Function(None));
-        let end = self.descend(|runner| runner.run_command(body, state));
-        let Some(Frame::Function(returned)) = self.frames.pop() else { return end };
-        let mut end = self.join(end, returned)?;
+        self.frames.push(JumpTarget::Function(None));
+        let end = self.run_within_depth_limit(|runner| runner.run_command(body, state));
+        let Some(JumpTarget::Function(returned)) = self.frames.pop() else { return end };
+        let mut end = self.join_states(end, returned)?;
         while end.shadowed.len() >= depth {
-            end.leave_function();
+            end.restore_shadowed_variables();
         }
         end.parameters = before;
         Some(end)
     }
 
     /// Parses and runs `script` in the current shell, as `eval` and `source` do.
-    pub(super) fn run_text(&mut self, script: &str, state: State) -> Option<State> {
-        self.run_parsed(script, |runner, parsed| {
-            if let Some(broken) = parsed.broken {
-                runner.outcome.hide(
+    pub(super) fn run_script_in_current_shell(&mut self, script: &str, state: ShellState) -> Option<ShellState> {
+        self.parse_script_and_run(script, |runner, parsed| {
+            if let Some(broken) = parsed.syntax_error {
+                runner.outcome.record_unfollowed_code(
                     Needs::thing("a script without a syntax error ({})")
-                        .because("a script has a syntax error ({})")
+                        .with_reason_clause("a script has a syntax error ({})")
                         .with(&broken.message),
                 );
                 return None;
             }
-            runner.descend(|runner| runner.run_list(&parsed.list, state))
+            runner.run_within_depth_limit(|runner| runner.run_list(&parsed.list, state))
         })
     }
 }
@@ -306,18 +338,19 @@ fn is_special_builtin(name: &str) -> bool {
 }
 
 /// Returns true if a redirection may change a file.
-fn opens_file(redirect: &Redirect) -> bool {
+fn redirect_may_write_file(redirect: &Redirect) -> bool {
     match &redirect.kind {
-        RedirectKind::Here(_) | RedirectKind::HereString(_) | RedirectKind::Read(_) | RedirectKind::Duplicate(_) => {
-            false
-        }
+        RedirectKind::HereDocument(_)
+        | RedirectKind::HereString(_)
+        | RedirectKind::Read(_)
+        | RedirectKind::Duplicate(_) => false,
         RedirectKind::ReadWrite(word)
         | RedirectKind::Write(word)
         | RedirectKind::Append(word)
         | RedirectKind::WriteBoth(word)
         | RedirectKind::AppendBoth(word) => !matches!(
             word.parts.as_slice(),
-            [Part::Bare(path) | Part::Quoted(path)] if path.starts_with("/dev/")
+            [WordPart::Bare(path) | WordPart::Quoted(path)] if path.starts_with("/dev/")
         ),
     }
 }

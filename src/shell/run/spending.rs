@@ -2,112 +2,122 @@
 //! states.
 
 use super::interpreter::Interpreter;
-use super::state::State;
-use crate::shell::text::{Piece, Text};
+use super::state::ShellState;
+use crate::shell::text::{PartialText, TextPiece};
 use crate::shell::tools::symbols::Symbol;
 
 /// The fixed work charged to the budget for compiling one regular expression.
 const WORK_OF_SEARCH: usize = 20_000;
 /// The number of times that a costly regular expression is assumed to visit each byte of its input.
-const HARD_SEARCH: usize = 64;
+const COSTLY_SEARCH_PASSES: usize = 64;
 /// The work charged for one byte of a program's arguments, and for matching one expression against one line.
 const WORK_OF_STEP: usize = 32;
 
 impl Interpreter<'_> {
     /// Returns true if the budget is used up, after which every result is unknown.
-    pub(super) fn is_exhausted(&self) -> bool {
-        self.world.meter().is_spent()
+    pub(super) fn is_budget_exhausted(&self) -> bool {
+        self.world.budget_meter().is_spent()
     }
 
     /// Appends `suffix` to `text`. Returns false, and leaves `text` unchanged, if the budget does not cover the copy.
-    pub(super) fn extend(&self, text: &mut Text, suffix: &Text) -> bool {
-        let copied = if text.is_empty() { 0 } else { text.copied_by_change() + suffix.size() };
-        let is_within_budget = self.world.meter().keep(copied);
+    pub(super) fn append_within_budget(&self, text: &mut PartialText, suffix: &PartialText) -> bool {
+        let copied = if text.is_empty() { 0 } else { text.copy_on_write_bytes() + suffix.size_in_bytes() };
+        let is_within_budget = self.world.budget_meter().keep(copied);
         if is_within_budget {
-            text.push(suffix);
+            text.push_text(suffix);
         }
         is_within_budget
     }
 
     /// Charges the budget for reading `texts` character by character. Returns false if the budget is exhausted.
-    pub(super) fn read_through<'t>(&self, texts: impl IntoIterator<Item = &'t Text>) -> bool {
-        let bytes: usize = texts.into_iter().map(Text::size).sum();
-        self.world.meter().lend(size_of::<Symbol>() * bytes)
+    pub(super) fn try_charge_budget_for_reading<'t>(&self, texts: impl IntoIterator<Item = &'t PartialText>) -> bool {
+        let bytes: usize = texts.into_iter().map(PartialText::size_in_bytes).sum();
+        self.world.budget_meter().lend(size_of::<Symbol>() * bytes)
     }
 
     /// Charges the budget for compiling the regexes in `arguments` and matching them against `input`. Returns false if
     /// the budget is exhausted.
-    pub(super) fn search(&self, arguments: &[Text], input: &Text) -> bool {
-        self.compile(arguments) && self.scan(arguments, input)
+    pub(super) fn try_charge_budget_for_regex_search(&self, arguments: &[PartialText], input: &PartialText) -> bool {
+        self.try_charge_budget_for_compiling_regexes(arguments)
+            && self.try_charge_budget_for_matching_lines(arguments, input)
     }
 
     /// Charges the budget for running a filter such as `grep`; an `awk` without a regex has no compilation cost.
     /// Returns false if the budget is exhausted.
-    pub(super) fn filter(&self, program: &str, arguments: &[Text], input: &Text) -> bool {
-        if program != "awk" || arguments.iter().any(|word| count_bytes(word, b"/") > 0) {
-            return self.search(arguments, input);
+    pub(super) fn try_charge_budget_for_filter_program(
+        &self,
+        program: &str,
+        arguments: &[PartialText],
+        input: &PartialText,
+    ) -> bool {
+        if program != "awk" || arguments.iter().any(|word| count_matching_bytes(word, b"/") > 0) {
+            return self.try_charge_budget_for_regex_search(arguments, input);
         }
-        let bytes: usize = arguments.iter().map(Text::size).sum();
-        self.world.meter().work(WORK_OF_STEP * bytes) && self.scan(arguments, input)
+        let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
+        self.world.budget_meter().work(WORK_OF_STEP * bytes)
+            && self.try_charge_budget_for_matching_lines(arguments, input)
     }
 
-    fn scan(&self, arguments: &[Text], input: &Text) -> bool {
-        let passes = if arguments.iter().any(is_hard_pattern) { HARD_SEARCH } else { 1 };
-        let steps = (arguments.len() + count_expressions(arguments)) * count_bytes(input, b"\n");
-        self.world.meter().work(WORK_OF_STEP * steps + passes * input.size()) && self.read_through([input])
+    fn try_charge_budget_for_matching_lines(&self, arguments: &[PartialText], input: &PartialText) -> bool {
+        let passes = if arguments.iter().any(is_costly_regex) { COSTLY_SEARCH_PASSES } else { 1 };
+        let steps = (arguments.len() + estimate_regex_count(arguments)) * count_matching_bytes(input, b"\n");
+        self.world.budget_meter().work(WORK_OF_STEP * steps + passes * input.size_in_bytes())
+            && self.try_charge_budget_for_reading([input])
     }
 
     /// Charges the budget for compiling the regexes in a program's arguments. Returns false if the budget is exhausted.
-    pub(super) fn compile(&self, arguments: &[Text]) -> bool {
-        self.world.meter().work(work_of_compiling(arguments))
+    pub(super) fn try_charge_budget_for_compiling_regexes(&self, arguments: &[PartialText]) -> bool {
+        self.world.budget_meter().work(estimate_regex_compile_work(arguments))
     }
 
     /// Records the work that was saved by not compiling the regexes in `arguments`.
-    pub(super) fn skip_compiling(&self, arguments: &[Text]) {
-        self.world.meter().skip(work_of_compiling(arguments));
+    pub(super) fn record_skipped_regex_compilation(&self, arguments: &[PartialText]) {
+        self.world.budget_meter().record_work_saved_by_shortcut(estimate_regex_compile_work(arguments));
     }
 
     /// Clones `state` for a second execution path, and charges the budget for the clone.
-    pub(super) fn fork(&self, state: &State) -> State {
-        self.world.meter().keep(state.weight());
+    pub(super) fn fork_state(&self, state: &ShellState) -> ShellState {
+        self.world.budget_meter().keep(state.clone_size_in_bytes());
         state.clone()
     }
 
     /// Joins the states of two execution paths into what is true of both. A path that has ended is `None`.
-    pub(super) fn join(&self, first: Option<State>, second: Option<State>) -> Option<State> {
+    pub(super) fn join_states(&self, first: Option<ShellState>, second: Option<ShellState>) -> Option<ShellState> {
         match (first, second) {
-            (Some(first), Some(second)) if !self.is_exhausted() => Some(first.join(second, self.world)),
+            (Some(first), Some(second)) if !self.is_budget_exhausted() => {
+                Some(first.merge_with_other_path(second, self.world))
+            }
             (first, second) => first.or(second),
         }
     }
 
     /// Joins the states of any number of execution paths; `None` if there are no paths.
-    pub(super) fn join_all(&self, states: Vec<State>) -> Option<State> {
-        states.into_iter().rev().fold(None, |joined, state| self.join(Some(state), joined))
+    pub(super) fn join_all_states(&self, states: Vec<ShellState>) -> Option<ShellState> {
+        states.into_iter().rev().fold(None, |joined, state| self.join_states(Some(state), joined))
     }
 }
 
-fn work_of_compiling(arguments: &[Text]) -> usize {
-    let bytes: usize = arguments.iter().map(Text::size).sum();
-    WORK_OF_SEARCH * count_expressions(arguments) + WORK_OF_STEP * bytes
+fn estimate_regex_compile_work(arguments: &[PartialText]) -> usize {
+    let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
+    WORK_OF_SEARCH * estimate_regex_count(arguments) + WORK_OF_STEP * bytes
 }
 
 /// Returns true if a regex has alternatives, groups or counted repetitions, for which matching tracks many states at
 /// once.
-fn is_hard_pattern(word: &Text) -> bool {
-    word.known_start().contains(['|', '{', ')'])
+fn is_costly_regex(word: &PartialText) -> bool {
+    word.known_prefix().contains(['|', '{', ')'])
 }
 
 /// Estimates the number of regexes in a program's arguments. A counted repetition costs as much as one more regex.
-fn count_expressions(arguments: &[Text]) -> usize {
-    1 + arguments.len() / 4 + arguments.iter().map(|word| count_bytes(word, b";\n{")).sum::<usize>()
+fn estimate_regex_count(arguments: &[PartialText]) -> usize {
+    1 + arguments.len() / 4 + arguments.iter().map(|word| count_matching_bytes(word, b";\n{")).sum::<usize>()
 }
 
 /// Counts the bytes in the known pieces of `text` that are among `wanted`.
-fn count_bytes(text: &Text, wanted: &[u8]) -> usize {
+fn count_matching_bytes(text: &PartialText, wanted: &[u8]) -> usize {
     let counts = text.pieces().iter().map(|piece| match piece {
-        Piece::Known(known) => known.bytes().filter(|byte| wanted.contains(byte)).count(),
-        Piece::Unknown(_) => 0,
+        TextPiece::Known(known) => known.bytes().filter(|byte| wanted.contains(byte)).count(),
+        TextPiece::Unknown(_) => 0,
     });
     counts.sum()
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::files::Files;
-use super::shared::Shared;
+use super::files::ContainerFiles;
+use super::shared::CopyOnWrite;
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// The missing input that is reported when one container runs several servers at the same time.
 pub(crate) const SEVERAL_SERVERS: Needs =
@@ -14,82 +14,82 @@ pub(crate) const SEVERAL_SERVERS: Needs =
 
 /// The command line and environment with which a script starts a server or Sentinel.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Start {
+pub(crate) struct ServerStart {
     /// The program and its arguments.
-    pub(crate) words: Vec<Text>,
+    pub(crate) words: Vec<PartialText>,
     /// Groups of words that are either all present or all absent, each with the index in `words` that it precedes.
-    pub(crate) optional: Vec<(usize, Arc<[Text]>)>,
+    pub(crate) optional: Vec<(usize, Arc<[PartialText]>)>,
     /// The reason why an unknown number of further arguments may follow `words`; `None` if none follow.
-    pub(crate) rest: Option<Needs>,
+    pub(crate) unknown_tail: Option<Needs>,
     /// The container's files at the time when the server starts.
-    pub(crate) files: Shared<Files>,
+    pub(crate) files: CopyOnWrite<ContainerFiles>,
     /// The server's working directory; `None` if unknown.
     pub(crate) directory: Option<String>,
     /// The text on the server's standard input; `None` if unknown.
-    pub(crate) input: Option<Text>,
+    pub(crate) input: Option<PartialText>,
     /// The behaviour of the script after it starts this server.
-    pub(crate) after: After,
+    pub(crate) after: AfterServerStart,
     /// True if the image's own start script builds the server's command line.
-    pub(crate) is_of_image: bool,
+    pub(crate) is_built_by_image: bool,
 }
 
-impl Start {
+impl ServerStart {
     /// Returns true if the command line certainly starts a Sentinel.
     pub(super) fn is_sentinel(&self) -> bool {
-        self.words.first().and_then(Text::known).is_some_and(|program| program.ends_with("-sentinel"))
-            || self.words.iter().any(|word| word.known() == Some("--sentinel"))
+        self.words.first().and_then(PartialText::as_known_str).is_some_and(|program| program.ends_with("-sentinel"))
+            || self.words.iter().any(|word| word.as_known_str() == Some("--sentinel"))
     }
 }
 
 /// The behaviour of a script after it starts a server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub(crate) enum After {
+pub(crate) enum AfterServerStart {
     /// The script does nothing more, because the server replaced the shell through `exec`.
     #[default]
-    Nothing,
+    ShellReplaced,
     /// The script waits for the server and exits with it.
-    Ends,
+    ExitsWithServer,
     /// The script continues when the server exits, and may start another server.
-    GoesOn,
+    ContinuesAfterExit,
     /// The script continues while the server runs, so the server may or may not see the script's later writes.
-    IsBeside,
+    RunsConcurrently,
 }
 
 /// The result of running a container's scripts.
 #[derive(Debug, Clone, Default, Hash)]
-pub(crate) struct Outcome {
+pub(crate) struct ScriptOutcome {
     /// The possible server starts, of which one happens.
-    pub(crate) starts: Vec<Start>,
+    pub(crate) starts: Vec<ServerStart>,
     /// The missing inputs for code that the interpreter could not follow and that may start a server.
-    pub(crate) hidden: Vec<Needs>,
+    pub(crate) unfollowed: Vec<Needs>,
     /// The missing input for a script that is mounted from an object, such as a ConfigMap, that could not be read.
-    pub(crate) unread: Option<Needs>,
+    pub(crate) unreadable_script: Option<Needs>,
     /// The missing input for a command that may change a running server's configuration.
-    pub(crate) changes: Option<Needs>,
+    pub(crate) runtime_config_change: Option<Needs>,
     /// The files that a program other than the server reads, as in `grep requirepass /conf/redis.conf`.
-    pub(crate) searched: BTreeSet<String>,
+    pub(crate) inspected_files: BTreeSet<String>,
     /// The files and folders that a command creates if they are missing.
-    pub(crate) made: BTreeSet<String>,
+    pub(crate) created_paths: BTreeSet<String>,
     /// The programs that were run and whose behaviour is unknown.
-    pub(crate) programs: Vec<String>,
+    pub(crate) unknown_programs: Vec<String>,
     /// The path of the last script that a command tried to run and that does not exist.
     pub(crate) missing_script: Option<String>,
     /// True if any script was run.
     pub(crate) has_script: bool,
     /// True if a script contains the name of a server program.
-    pub(crate) names_server: bool,
+    pub(crate) mentions_server: bool,
     /// The files that were run as scripts, in order.
     pub(crate) scripts: Vec<String>,
     /// The container's files when the script exits; `None` if the script never exits or always fails.
-    pub(crate) files: Option<Shared<Files>>,
+    pub(crate) files: Option<CopyOnWrite<ContainerFiles>>,
 }
 
-impl Outcome {
+impl ScriptOutcome {
     /// Records the missing input for code that could not be followed and may start a server. Keeps up to eight distinct
     /// entries.
-    pub(crate) fn hide(&mut self, needs: Needs) {
-        if self.hidden.len() < 8 && !self.hidden.contains(&needs) {
-            self.hidden.push(needs);
+    pub(crate) fn record_unfollowed_code(&mut self, needs: Needs) {
+        if self.unfollowed.len() < 8 && !self.unfollowed.contains(&needs) {
+            self.unfollowed.push(needs);
         }
     }
 }

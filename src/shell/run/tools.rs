@@ -1,125 +1,148 @@
 //! Simulates programs that read and write files, such as `cat`, `tee` and `grep`.
 
-use super::call::Call;
-use super::clients::{SENDERS, starts_client};
-use super::content::Content;
+use super::call::ExpandedCommand;
+use super::clients::{SOCKET_PROGRAMS, xargs_starts_client};
+use super::content::FileContent;
 use super::interpreter::Interpreter;
-use super::names::{is_harmless, shape_of_line};
-use super::paths::{Path, absolute};
+use super::names::{is_harmless_program, shape_of_single_line_output};
+use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::searching::ANY_FILE;
-use super::state::{State, Status, Value};
-use super::streams::Stream;
-use super::world::{AtPath, World};
+use super::state::{ExitStatus, ShellState, VariableValue};
+use super::streams::ShellStream;
+use super::world::{ContainerAtStartup, PathEntry};
 use crate::needs::Needs;
-use crate::shell::text::{Piece, Shape, Text, Unknown};
+use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 use crate::shell::tools;
 
 /// The programs whose effect on files is known.
-const TOOLS: [&str; 22] = [
+const SIMULATED_TOOLS: [&str; 22] = [
     "cat", "envsubst", "cp", "mv", "ln", "install", "rm", "touch", "truncate", "tee", "mkdir", "sed", "grep", "egrep",
     "fgrep", "tail", "head", "awk", "gawk", "openssl", "test", "find",
 ];
 
 /// The programs that read their input to its end, whatever their options.
-const READ_ALL: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
+const TOOLS_READING_ALL_INPUT: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
 
 /// Returns true if the file that `operand` names certainly exists. `-` is the standard input, which always exists.
-fn is_there(operand: &Text, state: &State, world: &dyn World) -> bool {
-    operand.known() == Some("-")
-        || matches!(absolute(operand, state), Path::Known(path) if matches!(state.files.look_up_path(&path, world), AtPath::File(_)))
+fn file_certainly_exists(operand: &PartialText, state: &ShellState, world: &dyn ContainerAtStartup) -> bool {
+    operand.as_known_str() == Some("-")
+        || matches!(resolve_absolute_path(operand, state), ResolvedPath::Known(path) if matches!(state.files.look_up_path(&path, world), PathEntry::File(_)))
 }
 
 /// Returns true if this argument of `find` neither runs a command nor changes a file.
-fn finds_only(argument: &str) -> bool {
+fn is_read_only_find_argument(argument: &str) -> bool {
     !["-exec", "-ok", "-delete", "-fprint", "-fls"].iter().any(|action| argument.starts_with(action))
 }
 
 /// Returns true if the interpreter knows the effect of the program with this base name.
-pub(super) fn is_tool(base_name: &str) -> bool {
-    TOOLS.contains(&base_name) || tools::filters::is_filter(base_name)
+pub(super) fn is_simulated_tool(base_name: &str) -> bool {
+    SIMULATED_TOOLS.contains(&base_name) || tools::filters::is_simulated_filter(base_name)
 }
 
 impl Interpreter<'_> {
-    pub(super) fn run_tool(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
-        if self.may_refuse_options(call, &state) {
-            return self.run_or_fail(state, |runner, state| runner.run_known_tool(program, call, state));
+    pub(super) fn simulate_external_tool(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
+        if self.may_reject_long_options(call, &state) {
+            return self.run_possibly_missing_command(state, |runner, state| {
+                runner.simulate_tool_and_consume_stdin(program, call, state)
+            });
         }
-        self.run_known_tool(program, call, state)
+        self.simulate_tool_and_consume_stdin(program, call, state)
     }
 
-    fn run_known_tool(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
-        self.reads_input = false;
-        let mut end = self.run_tool_alone(program, call, state)?;
-        if std::mem::take(&mut self.reads_input)
-            && let Some(Stream::Input(_)) = end.streams.open.get(&0)
+    fn simulate_tool_and_consume_stdin(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
+        self.has_read_shared_input = false;
+        let mut end = self.dispatch_tool_by_name(program, call, state)?;
+        if std::mem::take(&mut self.has_read_shared_input)
+            && let Some(ShellStream::Input(_)) = end.streams.open.get(&0)
         {
             // The next command continues to read the input where this program stopped.
-            let rest = if READ_ALL.contains(&program) {
-                Stream::Input(Text::default())
+            let rest = if TOOLS_READING_ALL_INPUT.contains(&program) {
+                ShellStream::Input(PartialText::default())
             } else {
-                Stream::Unknown(Needs::answer("what `{}` leaves of its input").with(program))
+                ShellStream::Unknown(Needs::answer("what `{}` leaves of its input").with(program))
             };
             end.streams.open.insert(0, rest);
         }
         Some(end)
     }
 
-    fn run_tool_alone(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
-        self.note_operands(program, call, &state);
-        if let Some(shape) = shape_of_line(program, call.arguments()).filter(|_| call.rest.is_none()) {
-            self.reads_input = program.ends_with("sum");
-            let text = Text::from(Unknown::new(shape, Needs::answer("what `{}` prints").with(program)));
-            let status = if shape == Shape::Word { Status::Success } else { Status::Unknown };
-            return Some(State { status, ..self.print_line(&text, state) });
+    fn dispatch_tool_by_name(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
+        self.record_operands_as_inspected(program, call, &state);
+        if let Some(shape) =
+            shape_of_single_line_output(program, call.arguments()).filter(|_| call.unknown_tail.is_none())
+        {
+            self.has_read_shared_input = program.ends_with("sum");
+            let text = PartialText::from(UnknownPiece::new(shape, Needs::answer("what `{}` prints").with(program)));
+            let status = if shape == TextShape::Word { ExitStatus::Success } else { ExitStatus::Unknown };
+            return Some(ShellState { status, ..self.print_line_and_succeed(&text, state) });
         }
-        if call.rest.is_some() && is_tool(program) && program != "echo" {
-            return Some(self.run_tool_on_unknown(program, call, state));
+        if call.unknown_tail.is_some() && is_simulated_tool(program) && program != "echo" {
+            return Some(self.run_tool_with_unknown_arguments(program, call, state));
         }
         Some(match program {
             "cat" => self.run_cat(call, state),
-            "cp" | "mv" | "install" => self.run_copy(program, call, state),
-            "ln" => self.run_link(call, state),
-            "rm" => self.run_remove(call, state),
+            "cp" | "mv" | "install" => self.run_copy_or_move(program, call, state),
+            "ln" => self.run_ln(call, state),
+            "rm" => self.run_rm(call, state),
             "touch" => self.run_touch(call, state),
             "tee" => self.run_tee(call, state),
-            "mkdir" => self.run_make_folder(call, state),
-            "truncate" => self.run_on_files("truncate", call, state),
+            "mkdir" => self.run_mkdir(call, state),
+            "truncate" => self.run_tool_that_changes_operand_files("truncate", call, state),
             "sed" => self.run_sed(call, state),
             "openssl" if call.known_arguments().is_some_and(|words| !words.contains(&"-out")) => {
-                let text = Text::from(Unknown::new(Shape::Line, Needs::answer("what openssl prints")));
-                self.print_line(&text, state)
+                let text = PartialText::from(UnknownPiece::new(TextShape::Line, Needs::answer("what openssl prints")));
+                self.print_line_and_succeed(&text, state)
             }
-            "find" if call.known_arguments().is_some_and(|words| words.into_iter().all(finds_only)) => {
-                self.end_unknown(program, state)
+            "find" if call.known_arguments().is_some_and(|words| words.into_iter().all(is_read_only_find_argument)) => {
+                self.finish_with_unknown_output_and_status(program, state)
             }
             "envsubst" => self.run_envsubst(call, state),
-            _ if tools::filters::is_filter(program) => self.run_filter(program, call, state),
-            _ if SENDERS.contains(&program) => self.run_sender(program, call, state),
-            "xargs" if starts_client(call) => self.run_sender(program, call, state),
-            "getent" if call.arguments().first().is_some_and(|table| table.known() == Some("hosts")) => {
-                self.run_host_lookup(state)
+            _ if tools::filters::is_simulated_filter(program) => self.run_text_filter(program, call, state),
+            _ if SOCKET_PROGRAMS.contains(&program) => self.run_program_sending_stdin_to_server(program, call, state),
+            "xargs" if xargs_starts_client(call) => self.run_program_sending_stdin_to_server(program, call, state),
+            "getent" if call.arguments().first().is_some_and(|table| table.as_known_str() == Some("hosts")) => {
+                self.run_getent_hosts(state)
             }
             "sleep" => {
-                self.sleeps += 1;
-                let mut state = State { status: Status::Unknown, ..state };
-                self.print(2, &Text::any(Needs::answer("what `sleep` complains of")), &mut state);
+                self.sleep_count += 1;
+                let mut state = ShellState { status: ExitStatus::Unknown, ..state };
+                self.write_to_descriptor(
+                    2,
+                    &PartialText::fully_unknown(Needs::answer("what `sleep` complains of")),
+                    &mut state,
+                );
                 state
             }
-            _ if is_harmless(program) => self.end_unknown(program, state),
+            _ if is_harmless_program(program) => self.finish_with_unknown_output_and_status(program, state),
             _ => return self.run_unknown_program(call, &Needs::thing("{}").with(program), state),
         })
     }
 
     /// Simulates `getent hosts NAME`, which prints a line for each address of the host, or no line. The host is assumed
     /// to have at most one address, because a server refuses a config file with two addresses in place of one.
-    fn run_host_lookup(&mut self, mut state: State) -> State {
+    fn run_getent_hosts(&mut self, mut state: ShellState) -> ShellState {
         let needs = Needs::answer("which address a host has");
-        self.print(2, &Text::any(needs.clone()), &mut state);
-        self.print(1, &Unknown::new(Shape::Ended, needs).into(), &mut state);
-        State { status: Status::Unknown, ..state }
+        self.write_to_descriptor(2, &PartialText::fully_unknown(needs.clone()), &mut state);
+        self.write_to_descriptor(1, &UnknownPiece::new(TextShape::Ended, needs).into(), &mut state);
+        ShellState { status: ExitStatus::Unknown, ..state }
     }
 
-    fn print_line(&mut self, text: &Text, state: State) -> State {
+    fn print_line_and_succeed(&mut self, text: &PartialText, state: ShellState) -> ShellState {
         let mut line = text.clone();
         line.push_str("\n");
         self.print_and_succeed(&line, state)
@@ -127,240 +150,276 @@ impl Interpreter<'_> {
 
     /// Simulates a tool with an unknown number of arguments, which may read any file and, unless the tool only reads,
     /// write any file.
-    fn run_tool_on_unknown(&mut self, program: &str, call: &Call, mut state: State) -> State {
-        self.outcome.searched.insert(ANY_FILE.to_owned());
+    fn run_tool_with_unknown_arguments(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
+        self.outcome.inspected_files.insert(ANY_FILE.to_owned());
         let only_reads = matches!(
             program,
             "cat" | "grep" | "egrep" | "fgrep" | "head" | "tail" | "cut" | "tr" | "wc" | "openssl" | "test"
-        ) || (tools::filters::is_filter(program) && !matches!(program, "awk" | "gawk" | "sort"));
+        ) || (tools::filters::is_simulated_filter(program)
+            && !matches!(program, "awk" | "gawk" | "sort"));
         if !only_reads {
-            let needs = call.rest.clone().map_or_else(|| Needs::thing("{}").with(program), |rest| rest.needs);
-            state.files.forget_all(&needs);
-            self.note_any();
+            let needs = call.unknown_tail.clone().map_or_else(|| Needs::thing("{}").with(program), |rest| rest.needs);
+            state.files.mark_writable_files_unknown(&needs);
+            self.record_write_to_any_file();
         }
-        self.end_unknown(program, state)
+        self.finish_with_unknown_output_and_status(program, state)
     }
 
     /// Returns the text of the file that `operand` names; `None` if it is missing or a directory. `-` is the standard
     /// input.
-    pub(super) fn read_operand(&mut self, operand: &Text, state: &State) -> Option<Text> {
-        if operand.known() == Some("-") {
-            return Some(self.input(state));
+    pub(super) fn read_file_operand(&mut self, operand: &PartialText, state: &ShellState) -> Option<PartialText> {
+        if operand.as_known_str() == Some("-") {
+            return Some(self.read_stdin(state));
         }
-        match absolute(operand, state) {
+        match resolve_absolute_path(operand, state) {
             // The output goes to the file that is being read. Some tools refuse that, some never end, and some copy the
             // old text.
-            Path::Known(path) if state.streams.get(1) == super::streams::Stream::File(path.clone()) => {
-                Some(Text::any(Needs::thing("the text of {} while it is written").with(path)))
+            ResolvedPath::Known(path)
+                if state.streams.stream_of_descriptor(1) == super::streams::ShellStream::File(path.clone()) =>
+            {
+                Some(PartialText::fully_unknown(Needs::thing("the text of {} while it is written").with(path)))
             }
-            Path::Known(path) => match self.search_file(&path, state) {
-                AtPath::File(content) => Some(content.text_or_unknown(&path)),
-                AtPath::Missing | AtPath::Folder => None,
-                AtPath::Unknown(needs) => Some(Text::any(needs)),
+            ResolvedPath::Known(path) => match self.read_file_and_record_inspection(&path, state) {
+                PathEntry::File(content) => Some(content.text_or_unknown(&path)),
+                PathEntry::Missing | PathEntry::Folder => None,
+                PathEntry::Unknown(needs) => Some(PartialText::fully_unknown(needs)),
             },
-            Path::Unknown(needs) => {
-                self.outcome.searched.insert(ANY_FILE.to_owned());
-                Some(Text::any(needs))
+            ResolvedPath::Unknown(needs) => {
+                self.outcome.inspected_files.insert(ANY_FILE.to_owned());
+                Some(PartialText::fully_unknown(needs))
             }
         }
     }
 
-    fn run_cat(&mut self, call: &Call, state: State) -> State {
-        let files: Vec<Text> = call.arguments().iter().filter(|word| word.known() != Some("--")).cloned().collect();
-        if files.iter().any(|word| word.known_start().len() > 1 && word.known_start().starts_with('-')) {
-            return self.end_unknown("cat", state);
+    fn run_cat(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let files: Vec<PartialText> =
+            call.arguments().iter().filter(|word| word.as_known_str() != Some("--")).cloned().collect();
+        if files.iter().any(|word| word.known_prefix().len() > 1 && word.known_prefix().starts_with('-')) {
+            return self.finish_with_unknown_output_and_status("cat", state);
         }
         // `cat FILE > OTHER` keeps the origin of the file's content, such as a ConfigMap.
-        let mut status = Status::Success;
+        let mut status = ExitStatus::Success;
         let mut state = state;
         if files.is_empty() {
-            let input = self.input(&state);
+            let input = self.read_stdin(&state);
             return self.print_and_succeed(&input, state);
         }
         for file in &files {
-            if self.copy_whole(file, &mut state) {
+            if self.try_copy_file_to_empty_stdout_file(file, &mut state) {
                 continue;
             }
-            match self.read_operand(file, &state) {
+            match self.read_file_operand(file, &state) {
                 Some(text) => {
-                    self.print(1, &text, &mut state);
-                    if text.unknown().is_some_and(|unknown| unknown.shape.may_break()) {
-                        status = Status::Unknown;
+                    self.write_to_descriptor(1, &text, &mut state);
+                    if text.first_unknown_piece().is_some_and(|unknown| unknown.shape.may_contain_line_break()) {
+                        status = ExitStatus::Unknown;
                     }
                 }
-                None => status = Status::Failure,
+                None => status = ExitStatus::Failure,
             }
         }
-        State { status, ..state }
+        ShellState { status, ..state }
     }
 
     /// Copies `file` whole if the standard output goes to an empty file, so that the copy keeps the content's origin.
     /// Returns true if the file was copied.
-    fn copy_whole(&mut self, file: &Text, state: &mut State) -> bool {
-        let super::streams::Stream::File(target) = state.streams.get(1) else { return false };
-        let Path::Known(source) = absolute(file, state) else { return false };
-        let (AtPath::File(content), AtPath::File(target_content)) =
-            (self.look(&source, state), state.files.look_up_path(&target, self.world))
+    fn try_copy_file_to_empty_stdout_file(&mut self, file: &PartialText, state: &mut ShellState) -> bool {
+        let super::streams::ShellStream::File(target) = state.streams.stream_of_descriptor(1) else { return false };
+        let ResolvedPath::Known(source) = resolve_absolute_path(file, state) else { return false };
+        let (PathEntry::File(content), PathEntry::File(target_content)) =
+            (self.look_up_path_and_record_read(&source, state), state.files.look_up_path(&target, self.world))
         else {
             return false;
         };
-        if target_content != Content::default() || source == target {
+        if target_content != FileContent::default() || source == target {
             return false;
         }
-        self.put(&target, content, state);
+        self.set_file_content(&target, content, state);
         true
     }
 
     /// Makes the content of each file that the arguments name unknown, and that of all files below named directories.
-    pub(super) fn forget_words(&mut self, program: &str, call: &Call, mut state: State) -> State {
+    pub(super) fn mark_argument_paths_unknown(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
         for word in call.arguments() {
-            let path = absolute(word, &state);
-            if let Path::Known(path) = &path {
-                state.files.forget_below(path, &Needs::thing("{}").with(program), self.world);
-                self.note_any();
+            let path = resolve_absolute_path(word, &state);
+            if let ResolvedPath::Known(path) = &path {
+                state.files.mark_folder_contents_unknown(path, &Needs::thing("{}").with(program), self.world);
+                self.record_write_to_any_file();
             }
-            self.forget_file(&path, &Needs::thing("{}").with(program), &mut state);
+            self.mark_file_unknown(&path, &Needs::thing("{}").with(program), &mut state);
         }
-        State { status: Status::Unknown, ..state }
+        ShellState { status: ExitStatus::Unknown, ..state }
     }
 
     /// Simulates a program that makes unknown changes to the files that its operands name, and to no others.
-    pub(super) fn run_on_files(&mut self, program: &str, call: &Call, mut state: State) -> State {
+    pub(super) fn run_tool_that_changes_operand_files(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
         for word in call.arguments() {
-            if !word.known_start().starts_with('-') {
-                let path = absolute(word, &state);
-                self.forget_file(&path, &Needs::thing("{}").with(program), &mut state);
+            if !word.known_prefix().starts_with('-') {
+                let path = resolve_absolute_path(word, &state);
+                self.mark_file_unknown(&path, &Needs::thing("{}").with(program), &mut state);
             }
         }
-        self.end_unknown(program, state)
+        self.finish_with_unknown_output_and_status(program, state)
     }
 
-    fn run_tee(&mut self, call: &Call, mut state: State) -> State {
-        let is_append = call.arguments().iter().any(|word| matches!(word.known(), Some("-a" | "--append")));
-        let input = self.input(&state);
-        let mut status = Status::Success;
+    fn run_tee(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+        let is_append = call.arguments().iter().any(|word| matches!(word.as_known_str(), Some("-a" | "--append")));
+        let input = self.read_stdin(&state);
+        let mut status = ExitStatus::Success;
         for word in call.arguments() {
-            if word.known_start().starts_with('-') {
+            if word.known_prefix().starts_with('-') {
                 continue;
             }
-            let path = absolute(word, &state);
-            let opens = self.opens_for_writing(&path, &state);
+            let path = resolve_absolute_path(word, &state);
+            let opens = self.can_open_for_writing(&path, &state);
             // `tee` fails if any file can't be written, but it still writes the other files.
-            if opens != Some(true) && status != Status::Failure {
-                status = Status::of(opens);
+            if opens != Some(true) && status != ExitStatus::Failure {
+                status = ExitStatus::from_success(opens);
             }
             match path {
                 _ if opens == Some(false) => {}
-                Path::Known(path) if path.starts_with("/dev/") => {}
-                Path::Known(path) if is_append => self.append(&path, &input, &mut state),
-                Path::Known(path) => self.write(&path, Content::from(input.clone()), &mut state),
-                path @ Path::Unknown(_) => self.forget_file(&path, &Needs::thing("`tee`"), &mut state),
+                ResolvedPath::Known(path) if path.starts_with("/dev/") => {}
+                ResolvedPath::Known(path) if is_append => self.append_to_file(&path, &input, &mut state),
+                ResolvedPath::Known(path) => self.overwrite_file(&path, FileContent::from(input.clone()), &mut state),
+                path @ ResolvedPath::Unknown(_) => self.mark_file_unknown(&path, &Needs::thing("`tee`"), &mut state),
             }
         }
-        State { status, ..self.print_and_succeed(&input, state) }
+        ShellState { status, ..self.print_and_succeed(&input, state) }
     }
 
-    fn run_envsubst(&mut self, call: &Call, state: State) -> State {
-        let input = self.input(&state);
-        if !self.read_through([&input]) {
-            return self.end_unknown("envsubst", state);
+    fn run_envsubst(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let input = self.read_stdin(&state);
+        if !self.try_charge_budget_for_reading([&input]) {
+            return self.finish_with_unknown_output_and_status("envsubst", state);
         }
-        let substituted = tools::filters::envsubst(call.arguments(), &input, &|name| self.exported_value(name, &state));
+        let substituted = tools::filters::simulate_envsubst(call.arguments(), &input, &|name| {
+            self.exported_variable_value(name, &state)
+        });
         let end = self.print_and_succeed(&substituted.output, state);
-        State { status: Status::of(substituted.status), ..end }
+        ShellState { status: ExitStatus::from_success(substituted.status), ..end }
     }
 
     /// Returns the value of a variable as a child process sees it; `None` if it is unset or not exported.
-    fn exported_value(&self, name: &str, state: &State) -> Option<Text> {
-        match (state.variables.get(name), state.value(name, self.world)) {
+    fn exported_variable_value(&self, name: &str, state: &ShellState) -> Option<PartialText> {
+        match (state.variables.get(name), state.read_variable(name, self.world)) {
             (Some(variable), _) if !variable.is_exported => None,
-            (_, Value::Text(text)) => Some(text),
-            (_, Value::Unset) => None,
-            (_, Value::Array(_) | Value::AnyArray(_)) => Some(Text::any(Needs::thing("an array"))),
+            (_, VariableValue::Text(text)) => Some(text),
+            (_, VariableValue::Unset) => None,
+            (_, VariableValue::Array(_) | VariableValue::UnknownArray(_)) => {
+                Some(PartialText::fully_unknown(Needs::thing("an array")))
+            }
         }
     }
 
-    fn run_filter(&mut self, program: &str, call: &Call, state: State) -> State {
-        let operands = tools::filters::operands(program, call.arguments());
-        let Some(operands) = operands else { return self.run_opaque_filter(program, call, state) };
-        let mut input = Text::default();
+    fn run_text_filter(&mut self, program: &str, call: &ExpandedCommand, state: ShellState) -> ShellState {
+        let operands = tools::filters::find_input_file_indices(program, call.arguments());
+        let Some(operands) = operands else { return self.run_filter_with_unsupported_options(program, call, state) };
+        let mut input = PartialText::default();
         let mut may_be_missing = false;
         for index in &operands {
             let Some(word) = call.arguments().get(*index).cloned() else { continue };
-            match self.read_operand(&word, &state) {
-                Some(text) => drop(self.extend(&mut input, &text)),
-                None => return self.end_unknown(program, state),
+            match self.read_file_operand(&word, &state) {
+                Some(text) => drop(self.append_within_budget(&mut input, &text)),
+                None => return self.finish_with_unknown_output_and_status(program, state),
             }
-            may_be_missing |= !is_there(&word, &state, self.world);
+            may_be_missing |= !file_certainly_exists(&word, &state, self.world);
         }
         if operands.is_empty() {
-            input = self.input(&state);
+            input = self.read_stdin(&state);
         }
-        if let Some(line) = self.select_unknown_line(program, call, &input) {
-            return State { status: Status::Unknown, ..self.print_and_succeed(&line, state) };
+        if let Some(line) = self.predict_grep_output_for_unknown_input(program, call, &input) {
+            return ShellState { status: ExitStatus::Unknown, ..self.print_and_succeed(&line, state) };
         }
-        if !self.filter(program, call.arguments(), &input) {
-            return self.end_unknown(program, state);
+        if !self.try_charge_budget_for_filter_program(program, call.arguments(), &input) {
+            return self.finish_with_unknown_output_and_status(program, state);
         }
-        match tools::filters::run(program, call.arguments(), &input) {
+        match tools::filters::run_filter(program, call.arguments(), &input) {
             // If the file is missing, the filter prints nothing and fails.
             Some(filtered) if may_be_missing => {
-                let output = filtered.output.join(&Text::default(), &Needs::answer("what `{}` prints").with(program));
+                let output = filtered
+                    .output
+                    .merge_alternatives(&PartialText::default(), &Needs::answer("what `{}` prints").with(program));
                 let end = self.print_and_succeed(&output, state);
-                State { status: Status::Unknown, ..end }
+                ShellState { status: ExitStatus::Unknown, ..end }
             }
             Some(filtered) => {
                 let end = self.print_and_succeed(&filtered.output, state);
-                State { status: Status::of(filtered.status), ..end }
+                ShellState { status: ExitStatus::from_success(filtered.status), ..end }
             }
-            None => self.run_opaque_filter(program, call, state),
+            None => self.run_filter_with_unsupported_options(program, call, state),
         }
     }
 
     /// Returns the output of `grep -E PATTERN` or `grep .` for one unknown line, or of `grep -E PATTERN` for a reply of
     /// `redis-cli`; `None` for any other call. No pattern can make that output known, so the pattern is not compiled:
     /// compiling one for an IP address takes a fifth of the budget.
-    fn select_unknown_line(&self, program: &str, call: &Call, input: &Text) -> Option<Text> {
+    fn predict_grep_output_for_unknown_input(
+        &self,
+        program: &str,
+        call: &ExpandedCommand,
+        input: &PartialText,
+    ) -> Option<PartialText> {
         let words = call.known_arguments()?;
-        let ([Piece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), program, words.as_slice()) else {
+        let ([TextPiece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), program, words.as_slice())
+        else {
             return None;
         };
         let is_client_reply =
             unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
-        let shape = if unknown.shape <= Shape::Ended {
-            Shape::Ended
+        let shape = if unknown.shape <= TextShape::Ended {
+            TextShape::Ended
         } else if !is_client_reply || words == ["."] {
             return None;
-        } else if self.world.assumes_one_address() {
-            Shape::Ended
+        } else if self.world.assumes_client_reply_has_one_address() {
+            TextShape::Ended
         } else {
-            self.skip_compiling(call.arguments());
-            Shape::Any
+            self.record_skipped_regex_compilation(call.arguments());
+            TextShape::Any
         };
-        Some(Unknown::new(shape, unknown.needs.clone()).into())
+        Some(UnknownPiece::new(shape, unknown.needs.clone()).into())
     }
 
     /// Simulates a filter whose options or program are not supported. The output is unknown, and `awk` and `sort` may
     /// write files.
-    fn run_opaque_filter(&mut self, program: &str, call: &Call, mut state: State) -> State {
+    fn run_filter_with_unsupported_options(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
         let may_write = match program {
             "awk" | "gawk" | "mawk" => !call.known_arguments().is_some_and(|words| {
                 words
                     .iter()
                     .all(|word| !word.contains(['>', '|']) && !word.contains("system") && !word.starts_with("-i"))
             }),
-            "sort" => call.arguments().iter().any(|word| word.known().is_none_or(|word| word.starts_with("-o"))),
+            "sort" => call.arguments().iter().any(|word| word.as_known_str().is_none_or(|word| word.starts_with("-o"))),
             _ => false,
         };
         if may_write {
             let needs = call
                 .arguments()
                 .iter()
-                .find(|word| word.known().is_none())
-                .map_or_else(|| Needs::thing("{}").with(program), Text::needs);
-            state.files.forget_all(&needs);
-            self.note_any();
+                .find(|word| word.as_known_str().is_none())
+                .map_or_else(|| Needs::thing("{}").with(program), PartialText::missing_input);
+            state.files.mark_writable_files_unknown(&needs);
+            self.record_write_to_any_file();
         }
-        self.end_unknown(program, state)
+        self.finish_with_unknown_output_and_status(program, state)
     }
 }

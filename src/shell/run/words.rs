@@ -1,15 +1,15 @@
 //! Turns the words of a script into a command's arguments: expansion, field splitting and pathname expansion.
 
-use super::field::Field;
+use super::field::ExpandedField;
 use super::interpreter::Interpreter;
-use super::paths::{Path, absolute};
-use super::splitting::{Fragment, split_fields, weight_of_fields};
-use super::state::{State, Status, Value};
-use super::streams::Stream;
+use super::paths::{ResolvedPath, resolve_absolute_path};
+use super::splitting::{WordFragment, estimate_bytes_after_splitting, split_fields};
+use super::state::{ExitStatus, ShellState, VariableValue};
+use super::streams::ShellStream;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{CommandKind, List, Part, RedirectKind, Word};
-use crate::shell::text::{Shape, Text, Unknown};
+use crate::shell::syntax::{CommandKind, CommandList, RedirectKind, ShellWord, WordPart};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::pattern::{self, Pattern};
 
 /// The maximum size of one expanded text, such as a here-document. Without a limit, a few lines of `x=$x$x` would
@@ -18,17 +18,21 @@ const MAX_TEXT_BYTES: usize = 64 << 10;
 
 impl Interpreter<'_> {
     /// Expands `words` into the fields that a command receives; `None` if an expansion ends the script.
-    pub(super) fn expand_words(&mut self, words: &[Word], state: &mut State) -> Option<Vec<Field>> {
+    pub(super) fn expand_words_to_fields(
+        &mut self,
+        words: &[ShellWord],
+        state: &mut ShellState,
+    ) -> Option<Vec<ExpandedField>> {
         let mut fields = Vec::new();
         for word in words {
-            if !has_braces(word) {
-                self.expand_word(word, state, &mut fields)?;
+            if !may_need_brace_expansion(word) {
+                self.expand_word_into_fields(word, state, &mut fields)?;
                 continue;
             }
             match expand_braces(word) {
                 Some(words) if self.dialect == Dialect::Bash => {
                     for word in &words {
-                        self.expand_word(word, state, &mut fields)?;
+                        self.expand_word_into_fields(word, state, &mut fields)?;
                     }
                 }
                 _ => fields.push(make_unknown_field(Needs::answer("what the shell makes of braces"))),
@@ -37,27 +41,32 @@ impl Interpreter<'_> {
         Some(fields)
     }
 
-    fn expand_word(&mut self, word: &Word, state: &mut State, fields: &mut Vec<Field>) -> Option<()> {
+    fn expand_word_into_fields(
+        &mut self,
+        word: &ShellWord,
+        state: &mut ShellState,
+        fields: &mut Vec<ExpandedField>,
+    ) -> Option<()> {
         // Fast path: most words are a single literal.
-        if let [Part::Quoted(text)] = word.parts.as_slice() {
-            fields.push(Field::One(self.literal(text)));
+        if let [WordPart::Quoted(text)] = word.parts.as_slice() {
+            fields.push(ExpandedField::Single(self.literal_to_text(text)));
             return Some(());
         }
-        let fragments = self.fragments(&word.parts, state)?;
-        let Value::Text(ifs) = state.value("IFS", self.world) else {
+        let fragments = self.expand_parts_to_fragments(&word.parts, state)?;
+        let VariableValue::Text(ifs) = state.read_variable("IFS", self.world) else {
             fields.push(make_unknown_field(Needs::answer("how the start script splits words at IFS")));
             return Some(());
         };
-        if !self.world.meter().keep(weight_of_fields(&fragments, ifs.known())) {
+        if !self.world.budget_meter().keep(estimate_bytes_after_splitting(&fragments, ifs.as_known_str())) {
             return None;
         }
-        for (field, has_pattern) in split_fields(&fragments, ifs.known()) {
+        for (field, has_pattern) in split_fields(&fragments, ifs.as_known_str()) {
             match field {
-                Field::One(text) if has_pattern => match state.options.expands_no_paths {
-                    Some(true) => fields.push(Field::One(text)),
+                ExpandedField::Single(text) if has_pattern => match state.options.noglob {
+                    Some(true) => fields.push(ExpandedField::Single(text)),
                     Some(false) => {
-                        self.note_pattern(&text, state);
-                        self.expand_path(text, fields);
+                        self.record_searched_glob(&text, state);
+                        self.expand_glob_into_fields(text, fields);
                     }
                     None => fields.push(make_unknown_field(Needs::thing("the files that a pattern may name"))),
                 },
@@ -68,30 +77,30 @@ impl Interpreter<'_> {
     }
 
     /// Records that the script searches the files that match the glob `pattern`.
-    fn note_pattern(&mut self, pattern: &Text, state: &State) {
-        if let Path::Known(path) = absolute(pattern, state) {
-            self.outcome.searched.insert(path);
+    fn record_searched_glob(&mut self, pattern: &PartialText, state: &ShellState) {
+        if let ResolvedPath::Known(path) = resolve_absolute_path(pattern, state) {
+            self.outcome.inspected_files.insert(path);
         }
     }
 
     /// Appends the paths that the glob in `text` matches, or an unknown field if the directory can't be listed. A glob
     /// without matches is appended unchanged.
-    fn expand_path(&mut self, text: Text, fields: &mut Vec<Field>) {
-        let pattern = text.known().map(str::to_owned);
+    fn expand_glob_into_fields(&mut self, text: PartialText, fields: &mut Vec<ExpandedField>) {
+        let pattern = text.as_known_str().map(str::to_owned);
         let Some(pattern) = pattern.filter(|pattern| pattern.starts_with('/')) else {
             fields.push(make_unknown_field(Needs::thing("the files that a pattern names")));
             return;
         };
         let (folder, name) = pattern.rsplit_once('/').unwrap_or(("", &pattern));
-        let names = self.world.list(folder).filter(|_| !folder.contains(['*', '?', '[']));
+        let names = self.world.list_folder(folder).filter(|_| !folder.contains(['*', '?', '[']));
         let Some(names) = names else {
             fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
             return;
         };
-        let matcher = Pattern::new(&[pattern::Fragment::bare(name)], self.dialect);
+        let matcher = Pattern::new(&[pattern::ExpandedWordPart::from_unquoted_literal(name)], self.dialect);
         let mut matched_names = Vec::new();
         for candidate in names {
-            match matcher.matches(&Text::from(candidate.as_str())) {
+            match matcher.matches(&PartialText::from(candidate.as_str())) {
                 Some(true) if !candidate.starts_with('.') => matched_names.push(candidate),
                 Some(_) => {}
                 None => {
@@ -102,76 +111,85 @@ impl Interpreter<'_> {
         }
         matched_names.sort();
         if matched_names.is_empty() {
-            fields.push(Field::One(text));
+            fields.push(ExpandedField::Single(text));
         }
-        fields.extend(matched_names.into_iter().map(|name| Field::One(Text::from(format!("{folder}/{name}")))));
+        fields.extend(
+            matched_names.into_iter().map(|name| ExpandedField::Single(PartialText::from(format!("{folder}/{name}")))),
+        );
     }
 
     /// Expands `word` without field splitting, as for the value of an assignment, the target of a redirection or a
     /// here-document.
-    pub(super) fn expand_text(&mut self, word: &Word, state: &mut State) -> Option<Text> {
-        let fragments = self.fragments(&word.parts, state)?;
-        self.join_fragments(fragments)
+    pub(super) fn expand_word_without_splitting(
+        &mut self,
+        word: &ShellWord,
+        state: &mut ShellState,
+    ) -> Option<PartialText> {
+        let fragments = self.expand_parts_to_fragments(&word.parts, state)?;
+        self.concatenate_fragments(fragments)
     }
 
     /// Concatenates the expanded fragments of a word into one text; `None` if the budget is used up.
-    pub(super) fn join_fragments(&self, fragments: Vec<Fragment>) -> Option<Text> {
-        let mut whole = Text::default();
+    pub(super) fn concatenate_fragments(&self, fragments: Vec<WordFragment>) -> Option<PartialText> {
+        let mut whole = PartialText::default();
         for fragment in fragments {
             let text = match fragment {
-                Fragment::Kept { text, .. } | Fragment::Split(text) => text,
-                Fragment::Break => Text::from(" "),
-                Fragment::Maybe(_) => Text::any(Needs::thing("the elements of an array")),
-                Fragment::Any(unknown) => Text::any(unknown.needs),
+                WordFragment::Unsplit { text, .. } | WordFragment::Splittable(text) => text,
+                WordFragment::WordBoundary => PartialText::from(" "),
+                WordFragment::Optional(_) => PartialText::fully_unknown(Needs::thing("the elements of an array")),
+                WordFragment::UnknownWords(unknown) => PartialText::fully_unknown(unknown.needs),
             };
-            if !self.extend(&mut whole, &text) {
+            if !self.append_within_budget(&mut whole, &text) {
                 return None;
             }
-            if whole.size() > MAX_TEXT_BYTES {
-                return Some(Text::any(Needs::thing("a text of this size")));
+            if whole.size_in_bytes() > MAX_TEXT_BYTES {
+                return Some(PartialText::fully_unknown(Needs::thing("a text of this size")));
             }
         }
         Some(whole)
     }
 
     /// Expands the parts of a word into fragments, which are not yet split into fields.
-    pub(super) fn fragments(&mut self, parts: &[Part], state: &mut State) -> Option<Vec<Fragment>> {
+    pub(super) fn expand_parts_to_fragments(
+        &mut self,
+        parts: &[WordPart],
+        state: &mut ShellState,
+    ) -> Option<Vec<WordFragment>> {
         let mut fragments = Vec::new();
         for (index, part) in parts.iter().enumerate() {
             match part {
-                Part::Bare(text) => fragments.push(self.bare(text, index == 0, state)),
-                Part::Quoted(text) => {
-                    fragments.push(Fragment::Kept { text: self.literal(text), is_quoted: true });
+                WordPart::Bare(text) => fragments.push(self.expand_tilde_in_unquoted_literal(text, index == 0, state)),
+                WordPart::Quoted(text) => {
+                    fragments.push(WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: true });
                 }
-                Part::AnsiQuoted(text) => {
+                WordPart::AnsiQuoted(text) => {
                     let text = match self.dialect {
-                        Dialect::Bash => self.literal(text),
-                        Dialect::Posix => Text::any(Needs::answer("what `sh` makes of $'…'")),
+                        Dialect::Bash => self.literal_to_text(text),
+                        Dialect::Posix => PartialText::fully_unknown(Needs::answer("what `sh` makes of $'…'")),
                     };
-                    fragments.push(Fragment::Kept { text, is_quoted: true });
+                    fragments.push(WordFragment::Unsplit { text, is_quoted: true });
                 }
-                Part::DoubleQuoted(inner) => self.double_quoted(inner, state, &mut fragments)?,
-                Part::Parameter(parameter) => self.parameter(parameter, false, state, &mut fragments)?,
-                Part::Substitution(list) => {
-                    let text = self.substitute(list, state)?;
-                    fragments.push(Fragment::Split(text));
+                WordPart::DoubleQuoted(inner) => self.expand_double_quoted_parts(inner, state, &mut fragments)?,
+                WordPart::Parameter(parameter) => self.expand_parameter(parameter, false, state, &mut fragments)?,
+                WordPart::Substitution(list) => {
+                    let text = self.run_command_substitution(list, state)?;
+                    fragments.push(WordFragment::Splittable(text));
                 }
-                Part::Arithmetic(word) => {
-                    let text = self.arithmetic_text(word, state)?;
-                    let ifs = state.value("IFS", self.world);
+                WordPart::Arithmetic(word) => {
+                    let text = self.expand_arithmetic(word, state)?;
+                    let ifs = state.read_variable("IFS", self.world);
                     // A number stays one field even if its value is unknown, unless `IFS` contains a digit or `-`.
-                    let stays_unsplit =
-                        matches!(ifs, Value::Text(ifs) if ifs.known().is_some_and(|ifs| !splits_numbers(ifs)));
+                    let stays_unsplit = matches!(ifs, VariableValue::Text(ifs) if ifs.as_known_str().is_some_and(|ifs| !ifs_can_split_numbers(ifs)));
                     fragments.push(if stays_unsplit {
-                        Fragment::Kept { text, is_quoted: true }
+                        WordFragment::Unsplit { text, is_quoted: true }
                     } else {
-                        Fragment::Split(text)
+                        WordFragment::Splittable(text)
                     });
                 }
-                Part::Process(list) => {
-                    self.substitute_process(list, state);
-                    fragments.push(Fragment::Kept {
-                        text: Text::any(Needs::thing("the output of a command")),
+                WordPart::Process(list) => {
+                    self.run_process_substitution(list, state);
+                    fragments.push(WordFragment::Unsplit {
+                        text: PartialText::fully_unknown(Needs::thing("the output of a command")),
                         is_quoted: true,
                     });
                 }
@@ -181,14 +199,18 @@ impl Interpreter<'_> {
     }
 
     /// Runs the commands of a process substitution, and keeps only their effect on files.
-    fn substitute_process(&mut self, commands: &List, state: &mut State) {
-        let mut inner = self.fork(state);
+    fn run_process_substitution(&mut self, commands: &CommandList, state: &mut ShellState) {
+        let mut inner = self.fork_state(state);
         // `<(…)` and `>(…)` are treated alike: either descriptor may be connected to the outer command, so both become
         // unknown.
         for descriptor in [0, 1] {
-            let stream = Stream::Unknown(Needs::thing("a command that runs beside another"));
-            if let Some(Stream::File(path)) = inner.streams.open.insert(descriptor, stream) {
-                self.forget_file(&Path::Known(path), &Needs::thing("a command that runs beside another"), &mut inner);
+            let stream = ShellStream::Unknown(Needs::thing("a command that runs beside another"));
+            if let Some(ShellStream::File(path)) = inner.streams.open.insert(descriptor, stream) {
+                self.mark_file_unknown(
+                    &ResolvedPath::Known(path),
+                    &Needs::thing("a command that runs beside another"),
+                    &mut inner,
+                );
             }
         }
         let end = self.run_subshell(inner, |runner, inner| runner.run_list(commands, inner));
@@ -198,46 +220,53 @@ impl Interpreter<'_> {
     }
 
     /// Converts a literal of the script to a `PartialText`, and charges its size to the memory budget.
-    fn literal(&self, text: &str) -> Text {
-        self.world.meter().keep(text.len());
-        Text::from(text)
+    fn literal_to_text(&self, text: &str) -> PartialText {
+        self.world.budget_meter().keep(text.len());
+        PartialText::from(text)
     }
 
-    fn bare(&self, text: &str, starts_word: bool, state: &State) -> Fragment {
+    fn expand_tilde_in_unquoted_literal(&self, text: &str, starts_word: bool, state: &ShellState) -> WordFragment {
         if starts_word && text.starts_with('~') {
-            let home = match (text.strip_prefix('~'), state.value("HOME", self.world)) {
-                (Some(rest), Value::Text(mut home)) if rest.is_empty() || rest.starts_with('/') => {
+            let home = match (text.strip_prefix('~'), state.read_variable("HOME", self.world)) {
+                (Some(rest), VariableValue::Text(mut home)) if rest.is_empty() || rest.starts_with('/') => {
                     home.push_str(rest);
                     home
                 }
-                _ => Unknown::new(Shape::Field, Needs::thing("a home directory")).into(),
+                _ => UnknownPiece::new(TextShape::Field, Needs::thing("a home directory")).into(),
             };
-            return Fragment::Kept { text: home, is_quoted: true };
+            return WordFragment::Unsplit { text: home, is_quoted: true };
         }
-        Fragment::Kept { text: self.literal(text), is_quoted: false }
+        WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: false }
     }
 
-    fn double_quoted(&mut self, inner: &[Part], state: &mut State, fragments: &mut Vec<Fragment>) -> Option<()> {
+    fn expand_double_quoted_parts(
+        &mut self,
+        inner: &[WordPart],
+        state: &mut ShellState,
+        fragments: &mut Vec<WordFragment>,
+    ) -> Option<()> {
         // `"$@"` alone may expand to no field at all; any other quoted string gives at least an empty field.
-        if inner.len() != 1 || !matches!(inner.first(), Some(Part::Parameter(parameter)) if parameter.is_list()) {
-            fragments.push(Fragment::Kept { text: Text::default(), is_quoted: true });
+        if inner.len() != 1
+            || !matches!(inner.first(), Some(WordPart::Parameter(parameter)) if parameter.expands_to_separate_words())
+        {
+            fragments.push(WordFragment::Unsplit { text: PartialText::default(), is_quoted: true });
         }
         for part in inner {
             match part {
-                Part::Parameter(parameter) => self.parameter(parameter, true, state, fragments)?,
-                Part::Substitution(list) => {
-                    let text = self.substitute(list, state)?;
-                    fragments.push(Fragment::Kept { text, is_quoted: true });
+                WordPart::Parameter(parameter) => self.expand_parameter(parameter, true, state, fragments)?,
+                WordPart::Substitution(list) => {
+                    let text = self.run_command_substitution(list, state)?;
+                    fragments.push(WordFragment::Unsplit { text, is_quoted: true });
                 }
-                Part::Arithmetic(word) => {
-                    let text = self.arithmetic_text(word, state)?;
-                    fragments.push(Fragment::Kept { text, is_quoted: true });
+                WordPart::Arithmetic(word) => {
+                    let text = self.expand_arithmetic(word, state)?;
+                    fragments.push(WordFragment::Unsplit { text, is_quoted: true });
                 }
-                Part::Quoted(text) | Part::Bare(text) | Part::AnsiQuoted(text) => {
-                    fragments.push(Fragment::Kept { text: self.literal(text), is_quoted: true });
+                WordPart::Quoted(text) | WordPart::Bare(text) | WordPart::AnsiQuoted(text) => {
+                    fragments.push(WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: true });
                 }
-                Part::DoubleQuoted(inner) => self.double_quoted(inner, state, fragments)?,
-                Part::Process(_) => {}
+                WordPart::DoubleQuoted(inner) => self.expand_double_quoted_parts(inner, state, fragments)?,
+                WordPart::Process(_) => {}
             }
         }
         Some(())
@@ -245,64 +274,69 @@ impl Interpreter<'_> {
 
     /// Runs a command substitution, and returns its output without trailing newlines; `None` if the execution path
     /// ends.
-    pub(super) fn substitute(&mut self, commands: &List, state: &mut State) -> Option<Text> {
-        if let Some(word) = file_of(commands) {
-            return self.substitute_file(word, state);
+    pub(super) fn run_command_substitution(
+        &mut self,
+        commands: &CommandList,
+        state: &mut ShellState,
+    ) -> Option<PartialText> {
+        if let Some(word) = find_lone_input_redirect_path(commands) {
+            return self.read_file_for_command_substitution(word, state);
         }
-        let mut inner = self.fork(state);
-        inner.streams.capture();
+        let mut inner = self.fork_state(state);
+        inner.streams.start_capturing_stdout();
         // bash turns `set -e` off inside a command substitution; dash does not.
-        inner.options.ends_on_failure = match (self.dialect, state.options.ends_on_failure) {
+        inner.options.errexit = match (self.dialect, state.options.errexit) {
             (Dialect::Bash, _) | (_, Some(false)) => Some(false),
             _ => None,
         };
         let start_count = self.outcome.starts.len();
         // In a command substitution on the left of `||`, dash obeys `set -e`, and bash does not.
-        let conditions = self.conditions;
-        let unsure = self.unsure;
+        let conditions = self.condition_depth;
+        let unsure = self.is_errexit_uncertain;
         if self.dialect == Dialect::Posix && conditions > 0 {
-            self.conditions = 0;
-            self.unsure = true;
+            self.condition_depth = 0;
+            self.is_errexit_uncertain = true;
         }
         let end = self.run_subshell(inner, |runner, inner| runner.run_list(commands, inner));
-        self.conditions = conditions;
-        self.unsure = unsure;
+        self.condition_depth = conditions;
+        self.is_errexit_uncertain = unsure;
         let Some(mut end) = end else {
             if self.outcome.starts.len() > start_count {
                 return None;
             }
-            return Some(Text::any(Needs::thing("the output of a command that does not end")));
+            return Some(PartialText::fully_unknown(Needs::thing("the output of a command that does not end")));
         };
         let output = end.streams.captured.pop().unwrap_or_default();
         let outer_status = state.status;
-        Self::leave_subshell(state, end);
-        state.substituted = Some(std::mem::replace(&mut state.status, outer_status));
-        Some(output.without_final_newlines())
+        Self::apply_subshell_effects(state, end);
+        state.substitution_status = Some(std::mem::replace(&mut state.status, outer_status));
+        Some(output.without_trailing_newlines())
     }
 
     /// Expands `$(< FILE)`. bash reads the file; dash only opens it, which gives an empty text.
-    fn substitute_file(&mut self, path: &Word, state: &mut State) -> Option<Text> {
-        let text = self.expand_text(path, state)?;
-        let content = self.read_operand(&text, state);
-        state.substituted = Some(match &content {
-            Some(content) if content.known().is_some() => Status::Success,
-            Some(_) => Status::Unknown,
-            None => Status::Failure,
+    fn read_file_for_command_substitution(&mut self, path: &ShellWord, state: &mut ShellState) -> Option<PartialText> {
+        let text = self.expand_word_without_splitting(path, state)?;
+        let content = self.read_file_operand(&text, state);
+        state.substitution_status = Some(match &content {
+            Some(content) if content.as_known_str().is_some() => ExitStatus::Success,
+            Some(_) => ExitStatus::Unknown,
+            None => ExitStatus::Failure,
         });
-        let content = content.unwrap_or_default().without_final_newlines();
+        let content = content.unwrap_or_default().without_trailing_newlines();
         Some(match self.dialect {
             Dialect::Bash => content,
-            Dialect::Posix => content.join(&Text::default(), &Needs::answer("what `$(< FILE)` gives in this shell")),
+            Dialect::Posix => content
+                .merge_alternatives(&PartialText::default(), &Needs::answer("what `$(< FILE)` gives in this shell")),
         })
     }
 }
 
-fn splits_numbers(ifs: &str) -> bool {
+fn ifs_can_split_numbers(ifs: &str) -> bool {
     ifs.contains(|letter: char| letter == '-' || letter.is_ascii_digit())
 }
 
 /// Returns the word `FILE` if the commands of a substitution are just `< FILE`.
-fn file_of(list: &List) -> Option<&Word> {
+fn find_lone_input_redirect_path(list: &CommandList) -> Option<&ShellWord> {
     let [item] = list.as_slice() else { return None };
     let [command] = item.first.commands.as_slice() else { return None };
     let is_alone = item.rest.is_empty() && !item.is_background && !item.first.is_negated;
@@ -316,14 +350,14 @@ fn file_of(list: &List) -> Option<&Word> {
 }
 
 /// Returns a field that stands for any number of unknown words.
-fn make_unknown_field(needs: Needs) -> Field {
-    Field::Any(Unknown::new(Shape::Any, needs))
+fn make_unknown_field(needs: Needs) -> ExpandedField {
+    ExpandedField::UnknownWords(UnknownPiece::new(TextShape::Any, needs))
 }
 
 /// Returns true if `word` has unquoted braces that bash may expand.
-fn has_braces(word: &Word) -> bool {
+fn may_need_brace_expansion(word: &ShellWord) -> bool {
     let bare = word.parts.iter().filter_map(|part| match part {
-        Part::Bare(text) => Some(text.as_str()),
+        WordPart::Bare(text) => Some(text.as_str()),
         _ => None,
     });
     let bare: String = bare.collect();
@@ -332,8 +366,8 @@ fn has_braces(word: &Word) -> bool {
 }
 
 /// Expands `a{b,c}d` into `abd` and `acd`; `None` unless `word` is an unquoted literal with one pair of braces.
-fn expand_braces(word: &Word) -> Option<Vec<Word>> {
-    let [Part::Bare(text)] = word.parts.as_slice() else { return None };
+fn expand_braces(word: &ShellWord) -> Option<Vec<ShellWord>> {
+    let [WordPart::Bare(text)] = word.parts.as_slice() else { return None };
     let (before, rest) = text.split_once('{')?;
     let (inside, after) = rest.split_once('}')?;
     if inside.contains(['{', '\\']) || after.contains(['{', '}']) || !inside.contains(',') {
@@ -341,7 +375,7 @@ fn expand_braces(word: &Word) -> Option<Vec<Word>> {
     }
     let mut words = Vec::new();
     for choice in inside.split(',') {
-        words.push(Word { parts: vec![Part::Bare(format!("{before}{choice}{after}"))] });
+        words.push(ShellWord { parts: vec![WordPart::Bare(format!("{before}{choice}{after}"))] });
     }
     Some(words)
 }

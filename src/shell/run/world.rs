@@ -1,14 +1,14 @@
 //! The interpreter's view of a container: its files, its environment variables and the known commands of its image.
 
-use super::content::Content;
+use super::content::FileContent;
 use crate::budget::Meter;
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
+use crate::shell::text::{PartialText, TextShape};
 
 /// The result of looking up a path in a container's file system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum AtPath {
-    File(Content),
+pub(crate) enum PathEntry {
+    File(FileContent),
     Missing,
     Folder,
     /// The path can't be inspected without this missing input.
@@ -16,22 +16,22 @@ pub(crate) enum AtPath {
 }
 
 /// The files, variables and commands that a container has before its first command runs.
-pub(crate) trait World {
+pub(crate) trait ContainerAtStartup {
     /// Returns the meter that counts the work and memory that the container's scripts have used.
-    fn meter(&self) -> &Meter;
+    fn budget_meter(&self) -> &Meter;
 
     /// Looks up an absolute path in the container's file system.
-    fn look_up_path(&self, path: &str) -> AtPath;
+    fn look_up_path(&self, path: &str) -> PathEntry;
 
     /// Returns the names in `folder`; `None` unless all of them are known and no script can change them.
-    fn list(&self, folder: &str) -> Option<Vec<String>>;
+    fn list_folder(&self, folder: &str) -> Option<Vec<String>>;
 
     /// Returns true if `path` is in a mount that no command can change: a ConfigMap, a Secret or a read-only volume.
-    fn is_given(&self, path: &str) -> bool;
+    fn is_in_read_only_mount(&self, path: &str) -> bool;
 
     /// Returns true if a mount provides `path` as a symbolic link, as the kubelet does for the keys of a ConfigMap or
     /// Secret.
-    fn is_link(&self, _path: &str) -> bool {
+    fn is_mounted_symlink(&self, _path: &str) -> bool {
         false
     }
 
@@ -43,57 +43,57 @@ pub(crate) trait World {
 
     /// Returns a location for `path` that is the same in all containers of the Pod that mount its volume: `VOLUME:PATH`
     /// in a shared volume, and otherwise the path itself.
-    fn locate(&self, path: &str) -> String;
+    fn locate_in_pod(&self, path: &str) -> String;
 
     /// Looks up a location that [`ContainerAtStartup::locate_in_pod`] returned.
-    fn look_at_location(&self, location: &str) -> AtPath;
+    fn look_up_pod_location(&self, location: &str) -> PathEntry;
 
     /// Returns the value that an environment variable has when the container starts.
-    fn variable(&self, name: &str) -> Text;
+    fn environment_variable(&self, name: &str) -> PartialText;
 
     /// Returns true if the container certainly starts without the environment variable `name`.
-    fn lacks_variable(&self, name: &str) -> bool;
+    fn is_variable_certainly_unset(&self, name: &str) -> bool;
 
     /// Returns true if the environment variable, which the manifest does not declare, is assumed to be unset.
-    fn assumes_unset(&self, _name: &str) -> bool {
+    fn assumes_variable_is_unset(&self, _name: &str) -> bool {
         false
     }
 
     /// Returns true if a symbolic link is treated, in every container, as a copy of its target made when the link was
     /// created.
-    fn assumes_link_is_copy(&self) -> bool {
+    fn treats_symlink_as_copy(&self) -> bool {
         false
     }
 
     /// Returns true if `grep` on the reply of a Redis client is assumed to print a single address.
-    fn assumes_one_address(&self) -> bool {
+    fn assumes_client_reply_has_one_address(&self) -> bool {
         false
     }
 
     /// Returns true if an unknown value is assumed to contain no line break in a file's line that begins with
     /// `line_start`.
-    fn assumes_one_line(&self, _line_start: &str) -> bool {
+    fn assumes_value_has_no_line_break(&self, _line_start: &str) -> bool {
         false
     }
 
     /// Returns the characters that a variable with this name can contain, whatever sets it.
-    fn shape_of_variable(&self, name: &str) -> Shape;
+    fn shape_of_variable(&self, name: &str) -> TextShape;
 
     /// Returns the behaviour of a program or shell function of the image; `None` if it is unknown.
-    fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known>;
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand>;
 }
 
 /// The known behaviour of a program or shell function that an image provides.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Known {
+pub(crate) enum KnownCommand {
     /// The command changes nothing, and prints nothing that matters.
-    Nothing,
+    HasNoEffect,
     /// The command prints this text.
-    Prints(Text),
+    Prints(PartialText),
     /// The command only succeeds (`true`) or fails (`false`); `None` if its exit status is unknown.
-    Answers(Option<bool>),
+    ReturnsStatus(Option<bool>),
     /// The command skips this many words, its own name included, and runs the remaining words as a command.
-    Runs(usize),
+    RunsArguments(usize),
     /// When a script calls the command, it runs this script text with its arguments. When a manifest calls it directly,
     /// it has the boxed behaviour: the flags that it appends are then modelled as a `FlagsVariable`, which fixes may
     /// write to.
@@ -101,7 +101,7 @@ pub(crate) enum Known {
     /// The command runs this server program with its own arguments.
     RunsServer(&'static str),
     /// The command runs the word at this index as a script, perhaps several times.
-    Evaluates(usize),
+    EvaluatesArgument(usize),
     /// `replace_in_file FILE PATTERN WITH` of Bitnami's library, which runs `sed -E` on the lines of the file.
     ReplacesInFile,
     /// The command starts the server or Sentinel, with a command line that the image builds by itself.

@@ -1,17 +1,17 @@
 //! Finds the command that a wrapper program, such as `env`, `nice` or `gosu`, starts.
 
-use super::call::Call;
+use super::call::ExpandedCommand;
 use super::names::base_name;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
 /// The command that a wrapper program, such as `env` or `gosu`, starts.
-pub(super) enum Behind {
+pub(super) enum WrappedCommand {
     /// The wrapped command begins at this word index.
     Command(usize),
     /// The wrapped command begins at word `start`, and `variables` are set for it, or unset if their value is `None`.
-    Variables { at: usize, set: Vec<(String, Option<Text>)> },
+    WithVariables { start: usize, variables: Vec<(String, Option<PartialText>)> },
     /// The wrapped command begins at word `start` in a reset environment, of which only `variables` are known.
-    Cleared { at: usize, set: Vec<(String, Option<Text>)> },
+    WithResetEnvironment { start: usize, variables: Vec<(String, Option<PartialText>)> },
     /// The wrapper runs the word at this index as a shell script.
     Script(usize),
     /// The wrapper's options are not understood, so the wrapped command is unknown.
@@ -19,30 +19,34 @@ pub(super) enum Behind {
 }
 
 /// The command-line syntax of a wrapper program, which is needed to skip its options.
-struct Wrapper {
+struct WrapperSyntax {
     name: &'static str,
     /// The short and long options that take the next word as their value.
-    with_value: &'static [&'static str],
+    options_with_value: &'static [&'static str],
     /// The number of words between the options and the wrapped command, such as a user or a duration.
-    operands: usize,
+    operand_count: usize,
 }
 
-const WRAPPERS: [Wrapper; 26] = [
-    wrapper("nohup", &[], 0),
-    wrapper("nice", &["-n", "--adjustment"], 0),
-    wrapper("ionice", &["-c", "-n", "--class", "--classdata"], 0),
-    wrapper("setsid", &[], 0),
-    wrapper("stdbuf", &["-i", "-o", "-e", "--input", "--output", "--error"], 0),
-    wrapper("timeout", &["-s", "-k", "--signal", "--kill-after"], 1),
-    wrapper("time", &["-f", "-o"], 0),
-    wrapper("tini", &["-p", "-e"], 0),
-    wrapper("dumb-init", &["-r", "--rewrite"], 0),
-    wrapper("catatonit", &[], 0),
-    wrapper("gosu", &[], 1),
-    wrapper("su-exec", &[], 1),
-    wrapper("s6-setuidgid", &[], 1),
-    wrapper("chpst", &["-u", "-U", "-b", "-e", "-m", "-d", "-o", "-p", "-f", "-c", "-t", "-l", "-L", "-/", "-n"], 0),
-    wrapper(
+const WRAPPERS: [WrapperSyntax; 26] = [
+    wrapper_syntax("nohup", &[], 0),
+    wrapper_syntax("nice", &["-n", "--adjustment"], 0),
+    wrapper_syntax("ionice", &["-c", "-n", "--class", "--classdata"], 0),
+    wrapper_syntax("setsid", &[], 0),
+    wrapper_syntax("stdbuf", &["-i", "-o", "-e", "--input", "--output", "--error"], 0),
+    wrapper_syntax("timeout", &["-s", "-k", "--signal", "--kill-after"], 1),
+    wrapper_syntax("time", &["-f", "-o"], 0),
+    wrapper_syntax("tini", &["-p", "-e"], 0),
+    wrapper_syntax("dumb-init", &["-r", "--rewrite"], 0),
+    wrapper_syntax("catatonit", &[], 0),
+    wrapper_syntax("gosu", &[], 1),
+    wrapper_syntax("su-exec", &[], 1),
+    wrapper_syntax("s6-setuidgid", &[], 1),
+    wrapper_syntax(
+        "chpst",
+        &["-u", "-U", "-b", "-e", "-m", "-d", "-o", "-p", "-f", "-c", "-t", "-l", "-L", "-/", "-n"],
+        0,
+    ),
+    wrapper_syntax(
         "setpriv",
         &[
             "--reuid",
@@ -62,7 +66,7 @@ const WRAPPERS: [Wrapper; 26] = [
         ],
         0,
     ),
-    wrapper(
+    wrapper_syntax(
         "numactl",
         &[
             "-i",
@@ -79,51 +83,52 @@ const WRAPPERS: [Wrapper; 26] = [
         ],
         0,
     ),
-    wrapper("taskset", &[], 1),
-    wrapper("chrt", &[], 1),
-    wrapper("chroot", &[], 1),
-    wrapper("sudo", &["-u", "-g", "-E", "--user", "--group"], 0),
-    wrapper("busybox", &[], 0),
-    wrapper("toybox", &[], 0),
-    wrapper("unbuffer", &[], 0),
-    wrapper("prlimit", &[], 0),
-    wrapper("unshare", &["-S", "-G", "--setuid", "--setgid"], 0),
-    wrapper("flock", &["-w", "-E", "--wait", "--timeout", "--conflict-exit-code"], 1),
+    wrapper_syntax("taskset", &[], 1),
+    wrapper_syntax("chrt", &[], 1),
+    wrapper_syntax("chroot", &[], 1),
+    wrapper_syntax("sudo", &["-u", "-g", "-E", "--user", "--group"], 0),
+    wrapper_syntax("busybox", &[], 0),
+    wrapper_syntax("toybox", &[], 0),
+    wrapper_syntax("unbuffer", &[], 0),
+    wrapper_syntax("prlimit", &[], 0),
+    wrapper_syntax("unshare", &["-S", "-G", "--setuid", "--setgid"], 0),
+    wrapper_syntax("flock", &["-w", "-E", "--wait", "--timeout", "--conflict-exit-code"], 1),
 ];
 
-const fn wrapper(name: &'static str, with_value: &'static [&'static str], operands: usize) -> Wrapper {
-    Wrapper { name, with_value, operand_count: operands }
+const fn wrapper_syntax(name: &'static str, with_value: &'static [&'static str], operands: usize) -> WrapperSyntax {
+    WrapperSyntax { name, options_with_value: with_value, operand_count: operands }
 }
 
 /// Returns true if the program with this base name is known to start another command.
-pub(crate) fn is_wrapper(program_name: &str) -> bool {
+pub(crate) fn is_wrapper_program(program_name: &str) -> bool {
     matches!(program_name, "env" | "su" | "runuser" | "tini-static")
         || WRAPPERS.iter().any(|wrapper| wrapper.name == program_name)
 }
 
 /// Returns the command that `call` starts; `None` if the program is not a known wrapper.
-pub(super) fn command_behind(call: &Call) -> Option<Behind> {
-    let name = base_name(call.known(0)?);
+pub(super) fn find_wrapped_command(call: &ExpandedCommand) -> Option<WrappedCommand> {
+    let name = base_name(call.known_word_at(0)?);
     match name {
-        "env" => Some(behind_env(call)),
-        "runuser" if call.arguments().iter().any(|word| matches!(word.known(), Some("-u" | "--user"))) => {
-            Some(wrapper("runuser", &["-u", "-g", "-G", "--user", "--group", "--supp-group"], 0).behind(call))
-        }
-        "su" | "runuser" => Some(behind_su(call)),
-        "chroot" => Some(Behind::Unknown),
+        "env" => Some(find_command_wrapped_by_env(call)),
+        "runuser" if call.arguments().iter().any(|word| matches!(word.as_known_str(), Some("-u" | "--user"))) => Some(
+            wrapper_syntax("runuser", &["-u", "-g", "-G", "--user", "--group", "--supp-group"], 0)
+                .find_command_after_options(call),
+        ),
+        "su" | "runuser" => Some(find_script_run_by_su(call)),
+        "chroot" => Some(WrappedCommand::Unknown),
         _ => {
             let name = if name == "tini-static" { "tini" } else { name };
             let wrapper = WRAPPERS.iter().find(|wrapper| wrapper.name == name)?;
-            Some(wrapper.behind(call))
+            Some(wrapper.find_command_after_options(call))
         }
     }
 }
 
-impl Wrapper {
-    fn behind(&self, call: &Call) -> Behind {
+impl WrapperSyntax {
+    fn find_command_after_options(&self, call: &ExpandedCommand) -> WrappedCommand {
         let mut at = 1;
         while let Some(word) = call.words.get(at) {
-            let Some(word) = word.known() else { return Behind::Unknown };
+            let Some(word) = word.as_known_str() else { return WrappedCommand::Unknown };
             if !word.starts_with('-') || word == "-" {
                 break;
             }
@@ -131,43 +136,43 @@ impl Wrapper {
             if word == "--" {
                 break;
             }
-            at += usize::from(self.with_value.contains(&word));
+            at += usize::from(self.options_with_value.contains(&word));
         }
-        let at = at + self.operands;
-        if self.name == "flock" && matches!(call.known(at), Some("-c" | "--command")) {
-            return Behind::Script(at + 1);
+        let at = at + self.operand_count;
+        if self.name == "flock" && matches!(call.known_word_at(at), Some("-c" | "--command")) {
+            return WrappedCommand::Script(at + 1);
         }
         let options = call.words.get(1..at).unwrap_or_default();
-        if self.name == "sudo" || options.iter().any(|word| self.resets_environment(word)) {
-            return Behind::Cleared { start: at, set: Vec::new() };
+        if self.name == "sudo" || options.iter().any(|word| self.is_environment_reset_option(word)) {
+            return WrappedCommand::WithResetEnvironment { start: at, variables: Vec::new() };
         }
-        Behind::Command(at)
+        WrappedCommand::Command(at)
     }
 
-    fn resets_environment(&self, word: &Text) -> bool {
-        matches!((self.name, word.known()), ("setpriv", Some("--reset-env")) | ("chpst", Some("-e")))
+    fn is_environment_reset_option(&self, word: &PartialText) -> bool {
+        matches!((self.name, word.as_known_str()), ("setpriv", Some("--reset-env")) | ("chpst", Some("-e")))
     }
 }
 
 /// Parses `env [-i] [-u NAME] [NAME=VALUE]… COMMAND`.
-fn behind_env(call: &Call) -> Behind {
+fn find_command_wrapped_by_env(call: &ExpandedCommand) -> WrappedCommand {
     let mut at = 1;
     let mut set = Vec::new();
     let mut is_cleared = false;
     while let Some(text) = call.words.get(at) {
-        let start = text.known_start();
+        let start = text.known_prefix();
         match start.split_once('=') {
             Some((name, value)) if !start.starts_with('-') => {
-                let mut rest = Text::from(value);
+                let mut rest = PartialText::from(value);
                 for piece in text.pieces().iter().skip(1) {
                     rest.push_piece(piece);
                 }
                 set.push((name.to_owned(), Some(rest)));
                 at += 1;
             }
-            _ => match text.known() {
+            _ => match text.as_known_str() {
                 Some("-u" | "--unset") => {
-                    let Some(name) = call.known(at + 1) else { return Behind::Unknown };
+                    let Some(name) = call.known_word_at(at + 1) else { return WrappedCommand::Unknown };
                     set.push((name.to_owned(), None));
                     at += 2;
                 }
@@ -181,27 +186,31 @@ fn behind_env(call: &Call) -> Behind {
                     set.push((name.unwrap_or_default().to_owned(), None));
                     at += 1;
                 }
-                Some(word) if word.starts_with('-') => return Behind::Unknown,
+                Some(word) if word.starts_with('-') => return WrappedCommand::Unknown,
                 Some(_) => break,
-                None => return Behind::Unknown,
+                None => return WrappedCommand::Unknown,
             },
         }
     }
-    if is_cleared { Behind::Cleared { at, variables: set } } else { Behind::Variables { at, variables: set } }
+    if is_cleared {
+        WrappedCommand::WithResetEnvironment { start: at, variables: set }
+    } else {
+        WrappedCommand::WithVariables { start: at, variables: set }
+    }
 }
 
 /// Parses `su USER -c SCRIPT`.
-fn behind_su(call: &Call) -> Behind {
+fn find_script_run_by_su(call: &ExpandedCommand) -> WrappedCommand {
     if call.arguments().iter().any(is_login_option) {
-        return Behind::Unknown;
+        return WrappedCommand::Unknown;
     }
-    let option_index = call.words.iter().position(|word| matches!(word.known(), Some("-c" | "--command")));
+    let option_index = call.words.iter().position(|word| matches!(word.as_known_str(), Some("-c" | "--command")));
     match option_index {
-        Some(option_index) => Behind::Script(option_index + 1),
-        None => Behind::Unknown,
+        Some(option_index) => WrappedCommand::Script(option_index + 1),
+        None => WrappedCommand::Unknown,
     }
 }
 
-fn is_login_option(word: &Text) -> bool {
-    matches!(word.known(), Some("-" | "-l" | "--login"))
+fn is_login_option(word: &PartialText) -> bool {
+    matches!(word.as_known_str(), Some("-" | "-l" | "--login"))
 }

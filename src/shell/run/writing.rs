@@ -1,132 +1,144 @@
 //! Simulates writes to files, both through file descriptors and by path.
 
-use super::content::Content;
+use super::content::FileContent;
 use super::interpreter::Interpreter;
-use super::paths::Path;
-use super::shared::ENTRY;
-use super::state::{State, Status};
-use super::streams::{Held, Stream};
-use super::world::AtPath;
+use super::paths::ResolvedPath;
+use super::shared::MAP_ENTRY_BYTES;
+use super::state::{ExitStatus, ShellState};
+use super::streams::{OpenFile, ShellStream};
+use super::world::PathEntry;
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 
-const HELD: Needs = Needs::thing("a command that writes a file which another has open");
+const CONCURRENT_WRITE: Needs = Needs::thing("a command that writes a file which another has open");
 
 impl Interpreter<'_> {
     /// Records that a command keeps the file at `path` open while its nested commands run.
-    pub(super) fn hold(&self, path: &str, is_for_reading: bool, state: &mut State) {
-        let location = self.world.locate(path);
-        state.streams.held.push(Held { location, is_read: is_for_reading, is_spoiled: false });
+    pub(super) fn record_open_file(&self, path: &str, is_for_reading: bool, state: &mut ShellState) {
+        let location = self.world.locate_in_pod(path);
+        state.streams.open_files.push(OpenFile {
+            location,
+            is_open_for_reading: is_for_reading,
+            was_written_while_read: false,
+        });
     }
 
     /// Replaces the content of the file at `path`. The content becomes unknown if an enclosing command has the file
     /// open.
-    pub(super) fn write(&mut self, path: &str, content: Content, state: &mut State) {
-        if self.is_held(path, state) {
-            return self.forget_file(&Path::Known(path.to_owned()), &HELD, state);
+    pub(super) fn overwrite_file(&mut self, path: &str, content: FileContent, state: &mut ShellState) {
+        if self.invalidate_readers_if_file_is_open(path, state) {
+            return self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &CONCURRENT_WRITE, state);
         }
-        self.put(path, content, state);
+        self.set_file_content(path, content, state);
     }
 
     /// Removes the file at `path`. The file becomes unknown instead if an enclosing command has it open.
-    pub(super) fn remove(&mut self, path: &str, state: &mut State) {
-        if self.is_held(path, state) {
-            return self.forget_file(&Path::Known(path.to_owned()), &HELD, state);
+    pub(super) fn remove_file(&mut self, path: &str, state: &mut ShellState) {
+        if self.invalidate_readers_if_file_is_open(path, state) {
+            return self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &CONCURRENT_WRITE, state);
         }
-        self.note_written(path);
-        state.files.remove(path, self.world);
+        self.record_file_write(path);
+        state.files.remove_path(path, self.world);
     }
 
     /// Returns true if an enclosing command has the file at `path` open, and makes that command's input from the file
     /// unknown.
-    pub(super) fn is_held(&self, path: &str, state: &mut State) -> bool {
-        let location = self.world.locate(path);
+    pub(super) fn invalidate_readers_if_file_is_open(&self, path: &str, state: &mut ShellState) -> bool {
+        let location = self.world.locate_in_pod(path);
         let mut is_open = false;
-        for file in state.streams.held.iter_mut().filter(|file| file.location == location) {
-            file.is_spoiled |= file.is_read;
+        for file in state.streams.open_files.iter_mut().filter(|file| file.location == location) {
+            file.was_written_while_read |= file.is_open_for_reading;
             is_open = true;
         }
         is_open
     }
 
     /// Replaces the content of the file at `path`, without checking if an enclosing command has the file open.
-    pub(super) fn put(&mut self, path: &str, content: Content, state: &mut State) {
-        self.note_written(path);
-        self.note_made(path);
-        state.files.write(path, content, self.world);
+    pub(super) fn set_file_content(&mut self, path: &str, content: FileContent, state: &mut ShellState) {
+        self.record_file_write(path);
+        self.record_created_path(path);
+        state.files.write_file(path, content, self.world);
     }
 
     /// Records a file or directory that a command creates if it is missing.
-    pub(super) fn note_made(&mut self, path: &str) {
-        if !self.outcome.made.contains(path) && self.world.meter().keep(ENTRY + path.len()) {
-            self.outcome.made.insert(path.to_owned());
+    pub(super) fn record_created_path(&mut self, path: &str) {
+        if !self.outcome.created_paths.contains(path) && self.world.budget_meter().keep(MAP_ENTRY_BYTES + path.len()) {
+            self.outcome.created_paths.insert(path.to_owned());
         }
     }
 
     /// Makes the content of the file at `path` unknown, or that of every file if the path is unknown.
-    pub(super) fn forget_file(&mut self, path: &Path, needs: &Needs, state: &mut State) {
+    pub(super) fn mark_file_unknown(&mut self, path: &ResolvedPath, needs: &Needs, state: &mut ShellState) {
         match path {
-            Path::Known(path) => {
-                self.note_written(path);
-                state.files.forget(path, &Needs::thing("the text of {} after {}").with(path).with(needs), self.world);
+            ResolvedPath::Known(path) => {
+                self.record_file_write(path);
+                state.files.mark_file_unknown(
+                    path,
+                    &Needs::thing("the text of {} after {}").with(path).with(needs),
+                    self.world,
+                );
             }
-            Path::Unknown(needs) => {
-                state.files.forget_all(needs);
-                self.note_any();
+            ResolvedPath::Unknown(needs) => {
+                state.files.mark_writable_files_unknown(needs);
+                self.record_write_to_any_file();
             }
         }
     }
 
     /// Appends `text` to the file at `path`. The content becomes unknown if an enclosing command has the file open.
-    pub(super) fn append(&mut self, path: &str, text: &Text, state: &mut State) {
-        if self.is_held(path, state) {
-            return self.forget_file(&Path::Known(path.to_owned()), &HELD, state);
+    pub(super) fn append_to_file(&mut self, path: &str, text: &PartialText, state: &mut ShellState) {
+        if self.invalidate_readers_if_file_is_open(path, state) {
+            return self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &CONCURRENT_WRITE, state);
         }
-        self.push(path, text, state);
+        self.append_to_file_content(path, text, state);
     }
 
     /// Appends `text` to the file at `path`, without checking if an enclosing command has the file open.
-    fn push(&mut self, path: &str, text: &Text, state: &mut State) {
-        match state.files.take(path, self.world) {
-            AtPath::File(mut content) => {
-                if self.world.meter().keep(content.copied_by_append() + text.size()) {
+    fn append_to_file_content(&mut self, path: &str, text: &PartialText, state: &mut ShellState) {
+        match state.files.take_entry_for_editing(path, self.world) {
+            PathEntry::File(mut content) => {
+                if self.world.budget_meter().keep(content.bytes_copied_on_append() + text.size_in_bytes()) {
                     content.append(text);
-                    self.put(path, content, state);
+                    self.set_file_content(path, content, state);
                 }
             }
-            AtPath::Missing => self.put(path, Content::from(text.clone()), state),
-            AtPath::Unknown(needs) => {
-                self.note_written(path);
-                state.files.forget(path, &needs, self.world);
+            PathEntry::Missing => self.set_file_content(path, FileContent::from(text.clone()), state),
+            PathEntry::Unknown(needs) => {
+                self.record_file_write(path);
+                state.files.mark_file_unknown(path, &needs, self.world);
             }
-            AtPath::Folder => {}
+            PathEntry::Folder => {}
         }
     }
 
     /// Writes `text` to the file or captured output that `descriptor` is open on.
-    pub(super) fn print(&mut self, descriptor: u32, text: &Text, state: &mut State) {
-        match state.streams.get(descriptor) {
-            Stream::Nowhere | Stream::Input(_) | Stream::Unknown(_) => {}
-            Stream::File(path) => self.push(&path, text, state),
-            Stream::Captured(index) => {
+    pub(super) fn write_to_descriptor(&mut self, descriptor: u32, text: &PartialText, state: &mut ShellState) {
+        match state.streams.stream_of_descriptor(descriptor) {
+            ShellStream::Null | ShellStream::Input(_) | ShellStream::Unknown(_) => {}
+            ShellStream::File(path) => self.append_to_file_content(&path, text, state),
+            ShellStream::Captured(index) => {
                 if let Some(captured) = state.streams.captured.get_mut(index) {
-                    self.extend(captured, text);
+                    self.append_within_budget(captured, text);
                 }
             }
         }
     }
 
     /// Prints `text` to the standard output, and sets the exit status to success.
-    pub(super) fn print_and_succeed(&mut self, text: &Text, mut state: State) -> State {
-        self.print(1, text, &mut state);
-        state.status = Status::Success;
+    pub(super) fn print_and_succeed(&mut self, text: &PartialText, mut state: ShellState) -> ShellState {
+        self.write_to_descriptor(1, text, &mut state);
+        state.status = ExitStatus::Success;
         state
     }
 
     /// Prints unknown text to the standard output and the standard error, as an unknown command may do.
-    pub(super) fn print_unknown(&mut self, needs: &Needs, state: &mut State) {
+    pub(super) fn print_unknown_output(&mut self, needs: &Needs, state: &mut ShellState) {
         for descriptor in [1, 2] {
-            self.print(descriptor, &Text::any(Needs::thing("the output of {}").with(needs)), state);
+            self.write_to_descriptor(
+                descriptor,
+                &PartialText::fully_unknown(Needs::thing("the output of {}").with(needs)),
+                state,
+            );
         }
     }
 }

@@ -1,13 +1,17 @@
 //! Evaluates bash's conditional command, `[[ … ]]`.
 
 use crate::shell::dialect::Dialect;
-use crate::shell::text::{Text, Unknown};
-use crate::shell::tools::arithmetic::{Value, Variables, evaluate, give_up};
-use crate::shell::tools::pattern::{Fragment, Pattern, join_fragments};
-use crate::shell::tools::regex::{Found, Regex, Syntax};
-use crate::shell::tools::test::{FileTests, NumberOrder, equal, filled, unary};
-use crate::shell::tools::truth::Truth;
-use crate::shell::tools::unseen::shape_of_part;
+use crate::shell::text::{PartialText, UnknownPiece};
+use crate::shell::tools::arithmetic::{
+    ArithmeticValue, ArithmeticVariables, evaluate_arithmetic, mark_assigned_variables_unknown,
+};
+use crate::shell::tools::pattern::{ExpandedWordPart, Pattern, join_fragments};
+use crate::shell::tools::regex::{Regex, RegexSearchResult, RegexSyntax};
+use crate::shell::tools::test::{
+    FileTests, IntegerComparison, evaluate_non_empty, evaluate_string_equality, evaluate_unary_operator,
+};
+use crate::shell::tools::truth::ConditionResult;
+use crate::shell::tools::unseen::shape_of_any_substring;
 
 /// The maximum nesting depth of parentheses and `!`.
 const MAX_DEPTH: usize = 40;
@@ -15,22 +19,22 @@ const MAX_DEPTH: usize = 40;
 /// An expanded word between `[[` and `]]`, where bash does neither field splitting nor pathname expansion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConditionWord {
-    pub(crate) fragments: Vec<Fragment>,
+    pub(crate) fragments: Vec<ExpandedWordPart>,
     /// True if the word is an unquoted literal, and so can be an operator.
     pub(crate) is_bare: bool,
 }
 
 impl ConditionWord {
-    fn text(&self) -> Text {
+    fn text(&self) -> PartialText {
         join_fragments(&self.fragments)
     }
 
-    fn is(&self, operator: &str) -> bool {
-        self.is_bare && self.text().known() == Some(operator)
+    fn is_operator(&self, operator: &str) -> bool {
+        self.is_bare && self.text().as_known_str() == Some(operator)
     }
 
-    fn operator(&self) -> Option<String> {
-        if self.is_bare { self.text().known().map(str::to_owned) } else { None }
+    fn as_operator(&self) -> Option<String> {
+        if self.is_bare { self.text().as_known_str().map(str::to_owned) } else { None }
     }
 }
 
@@ -38,89 +42,89 @@ impl ConditionWord {
 pub(crate) fn evaluate_condition(
     words: &[ConditionWord],
     files: &dyn FileTests,
-    variables: &mut dyn Variables,
-) -> Truth {
-    let mut reader = Reader { rest: words, files, variables, depth: 0 };
-    match reader.any() {
+    variables: &mut dyn ArithmeticVariables,
+) -> ConditionResult {
+    let mut reader = ConditionParser { rest: words, files, variables, depth: 0 };
+    match reader.evaluate_or() {
         Some(truth) if reader.rest.is_empty() => truth,
-        _ => Truth::Unknown,
+        _ => ConditionResult::Unknown,
     }
 }
 
 /// Returns the value of `BASH_REMATCH` after a lone `[[ text =~ regex ]]`: the match, then its groups; `None` if it is
 /// unknown.
-pub(crate) fn matched_groups(words: &[ConditionWord]) -> Option<Vec<Text>> {
+pub(crate) fn compute_bash_rematch(words: &[ConditionWord]) -> Option<Vec<PartialText>> {
     let [subject, operator, pattern] = words else { return None };
-    if !operator.is("=~") {
+    if !operator.is_operator("=~") {
         return None;
     }
-    let (regex, text) = (regex_of(pattern)?, subject.text());
-    let Some(known) = text.known() else {
+    let (regex, text) = (compile_regex(pattern)?, subject.text());
+    let Some(known) = text.as_known_str() else {
         // Each group is a substring of the unknown text, or empty if the regex does not match.
-        let part = Unknown::new(shape_of_part(&text), text.needs());
-        return Some(vec![Text::from(part); regex.groups() + 1]);
+        let part = UnknownPiece::new(shape_of_any_substring(&text), text.missing_input());
+        return Some(vec![PartialText::from(part); regex.group_count() + 1]);
     };
-    let regex_match = match regex.find_at(known, 0) {
-        Found::At(regex_match) => regex_match,
-        Found::Nowhere => return Some(Vec::new()),
-        Found::Unknown => return None,
+    let regex_match = match regex.find_first_match_from(known, 0) {
+        RegexSearchResult::Match(regex_match) => regex_match,
+        RegexSearchResult::NoMatch => return Some(Vec::new()),
+        RegexSearchResult::Unknown => return None,
     };
-    let mut groups = vec![Text::from(known.get(regex_match.span.0..regex_match.span.1)?)];
+    let mut groups = vec![PartialText::from(known.get(regex_match.span.0..regex_match.span.1)?)];
     for group in regex_match.groups {
         let (start, end) = group?;
-        groups.push(Text::from(known.get(start..end)?));
+        groups.push(PartialText::from(known.get(start..end)?));
     }
     Some(groups)
 }
 
-struct Reader<'r> {
+struct ConditionParser<'r> {
     rest: &'r [ConditionWord],
     files: &'r dyn FileTests,
-    variables: &'r mut dyn Variables,
+    variables: &'r mut dyn ArithmeticVariables,
     depth: usize,
 }
 
-impl Reader<'_> {
+impl ConditionParser<'_> {
     /// Evaluates `a || b`.
-    fn any(&mut self) -> Option<Truth> {
-        let mut truth = self.all()?;
-        while self.take("||") {
-            let rhs = self.all()?;
-            truth = if truth == Truth::True { truth } else { truth.or(rhs) };
+    fn evaluate_or(&mut self) -> Option<ConditionResult> {
+        let mut truth = self.evaluate_and()?;
+        while self.try_consume_operator("||") {
+            let rhs = self.evaluate_and()?;
+            truth = if truth == ConditionResult::True { truth } else { truth.or(rhs) };
         }
         Some(truth)
     }
 
     /// Evaluates `a && b`.
-    fn all(&mut self) -> Option<Truth> {
-        let mut truth = self.term()?;
-        while self.take("&&") {
-            let rhs = self.term()?;
-            truth = if truth == Truth::False { truth } else { truth.and(rhs) };
+    fn evaluate_and(&mut self) -> Option<ConditionResult> {
+        let mut truth = self.evaluate_negation_or_group()?;
+        while self.try_consume_operator("&&") {
+            let rhs = self.evaluate_negation_or_group()?;
+            truth = if truth == ConditionResult::False { truth } else { truth.and(rhs) };
         }
         Some(truth)
     }
 
-    fn term(&mut self) -> Option<Truth> {
+    fn evaluate_negation_or_group(&mut self) -> Option<ConditionResult> {
         if self.depth > MAX_DEPTH {
             return None;
         }
         self.depth += 1;
-        let truth = if self.take("!") {
-            self.term().map(Truth::not)
-        } else if self.take("(") {
-            let truth = self.any()?;
-            self.take(")").then_some(truth)
+        let truth = if self.try_consume_operator("!") {
+            self.evaluate_negation_or_group().map(ConditionResult::not)
+        } else if self.try_consume_operator("(") {
+            let truth = self.evaluate_or()?;
+            self.try_consume_operator(")").then_some(truth)
         } else {
-            self.comparison()
+            self.evaluate_next_test()
         };
         self.depth -= 1;
         truth
     }
 
-    fn take(&mut self, operator: &str) -> bool {
+    fn try_consume_operator(&mut self, operator: &str) -> bool {
         match self.rest {
-            [first, rest @ ..] if first.is(operator) => {
+            [first, rest @ ..] if first.is_operator(operator) => {
                 self.rest = rest;
                 true
             }
@@ -128,58 +132,73 @@ impl Reader<'_> {
         }
     }
 
-    fn comparison(&mut self) -> Option<Truth> {
-        let is_end = |word: &ConditionWord| ["&&", "||", ")"].iter().any(|operator| word.is(operator));
+    fn evaluate_next_test(&mut self) -> Option<ConditionResult> {
+        let is_end = |word: &ConditionWord| ["&&", "||", ")"].iter().any(|operator| word.is_operator(operator));
         let (truth, rest) = match self.rest {
-            [word, rest @ ..] if rest.first().is_none_or(is_end) => (filled(&word.text()), rest),
+            [word, rest @ ..] if rest.first().is_none_or(is_end) => (evaluate_non_empty(&word.text()), rest),
             [operator, word, rest @ ..] if rest.first().is_none_or(is_end) => {
-                (self.unary(&operator.operator()?, word), rest)
+                (self.evaluate_unary_test(&operator.as_operator()?, word), rest)
             }
-            [lhs, operator, rhs, rest @ ..] => (self.binary(lhs, &operator.operator()?, rhs)?, rest),
+            [lhs, operator, rhs, rest @ ..] => (self.evaluate_binary_test(lhs, &operator.as_operator()?, rhs)?, rest),
             _ => return None,
         };
         self.rest = rest;
         Some(truth)
     }
 
-    fn unary(&self, operator: &str, word: &ConditionWord) -> Truth {
+    fn evaluate_unary_test(&self, operator: &str, word: &ConditionWord) -> ConditionResult {
         let text = word.text();
         if operator != "-v" {
-            return unary(operator, &text, self.files).unwrap_or(Truth::Unknown);
+            return evaluate_unary_operator(operator, &text, self.files).unwrap_or(ConditionResult::Unknown);
         }
-        match text.known().filter(|name| is_variable_name(name)).map(|name| self.variables.get(name)) {
-            Some(Value::Set(_)) => Truth::True,
-            Some(Value::Unset) => Truth::False,
-            _ => Truth::Unknown,
+        match text.as_known_str().filter(|name| is_variable_name(name)).map(|name| self.variables.get(name)) {
+            Some(ArithmeticValue::Set(_)) => ConditionResult::True,
+            Some(ArithmeticValue::Unset) => ConditionResult::False,
+            _ => ConditionResult::Unknown,
         }
     }
 
-    fn binary(&mut self, lhs: &ConditionWord, operator: &str, rhs: &ConditionWord) -> Option<Truth> {
+    fn evaluate_binary_test(
+        &mut self,
+        lhs: &ConditionWord,
+        operator: &str,
+        rhs: &ConditionWord,
+    ) -> Option<ConditionResult> {
         Some(match operator {
-            "=" | "==" => matches(&lhs.text(), rhs),
-            "!=" => matches(&lhs.text(), rhs).not(),
+            "=" | "==" => matches_glob(&lhs.text(), rhs),
+            "!=" => matches_glob(&lhs.text(), rhs).not(),
             "=~" => matches_regex(&lhs.text(), rhs),
-            "<" | ">" | "-nt" | "-ot" | "-ef" => Truth::Unknown,
-            _ => self.compare(&lhs.text(), NumberOrder::of(operator)?, &rhs.text()),
+            "<" | ">" | "-nt" | "-ot" | "-ef" => ConditionResult::Unknown,
+            _ => self.compare_arithmetic_expressions(
+                &lhs.text(),
+                IntegerComparison::from_operator(operator)?,
+                &rhs.text(),
+            ),
         })
     }
 
     /// Evaluates two arithmetic expressions and compares their values, as `-eq` and `-lt` do.
-    fn compare(&mut self, lhs: &Text, order: NumberOrder, rhs: &Text) -> Truth {
+    fn compare_arithmetic_expressions(
+        &mut self,
+        lhs: &PartialText,
+        order: IntegerComparison,
+        rhs: &PartialText,
+    ) -> ConditionResult {
         // `&&` or `||` may skip this comparison, so any variable that an operand assigns becomes unknown.
-        let assigns = |text: &Text| {
-            text.may_hold('=') || text.known().is_some_and(|known| known.contains("++") || known.contains("--"))
+        let assigns = |text: &PartialText| {
+            text.may_contain('=')
+                || text.as_known_str().is_some_and(|known| known.contains("++") || known.contains("--"))
         };
         if assigns(lhs) || assigns(rhs) {
-            give_up(lhs, self.variables);
-            give_up(rhs, self.variables);
-            return Truth::Unknown;
+            mark_assigned_variables_unknown(lhs, self.variables);
+            mark_assigned_variables_unknown(rhs, self.variables);
+            return ConditionResult::Unknown;
         }
-        let lhs = evaluate(lhs, self.variables, Dialect::Bash);
-        let rhs = evaluate(rhs, self.variables, Dialect::Bash);
+        let lhs = evaluate_arithmetic(lhs, self.variables, Dialect::Bash);
+        let rhs = evaluate_arithmetic(rhs, self.variables, Dialect::Bash);
         match (lhs, rhs) {
-            (Some(lhs), Some(rhs)) => order.holds(lhs, rhs).into(),
-            _ => Truth::Unknown,
+            (Some(lhs), Some(rhs)) => order.compare(lhs, rhs).into(),
+            _ => ConditionResult::Unknown,
         }
     }
 }
@@ -188,25 +207,25 @@ fn is_variable_name(name: &str) -> bool {
     name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
 }
 
-fn matches(text: &Text, pattern_word: &ConditionWord) -> Truth {
+fn matches_glob(text: &PartialText, pattern_word: &ConditionWord) -> ConditionResult {
     let pattern = Pattern::new(&pattern_word.fragments, Dialect::Bash);
-    match pattern.literal() {
-        Some(literal) => equal(text, &literal.into()),
+    match pattern.to_literal_string() {
+        Some(literal) => evaluate_string_equality(text, &literal.into()),
         None => pattern.matches(text).into(),
     }
 }
 
-fn matches_regex(text: &Text, pattern_word: &ConditionWord) -> Truth {
-    match regex_of(pattern_word) {
+fn matches_regex(text: &PartialText, pattern_word: &ConditionWord) -> ConditionResult {
+    match compile_regex(pattern_word) {
         Some(regex) => regex.is_match(text).into(),
-        None => Truth::Unknown,
+        None => ConditionResult::Unknown,
     }
 }
 
-fn regex_of(word: &ConditionWord) -> Option<Regex> {
+fn compile_regex(word: &ConditionWord) -> Option<Regex> {
     let mut expression = String::new();
     for fragment in &word.fragments {
-        let known = fragment.text.known()?;
+        let known = fragment.text.as_known_str()?;
         for letter in known.chars() {
             if fragment.is_quoted && "\\^$.[]|()*+?{}".contains(letter) {
                 expression.push('\\');
@@ -214,14 +233,14 @@ fn regex_of(word: &ConditionWord) -> Option<Regex> {
             expression.push(letter);
         }
     }
-    Regex::new(&expression, Syntax::Extended)
+    Regex::new(&expression, RegexSyntax::Extended)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::needs::Needs;
-    use crate::shell::text::Shape;
+    use crate::shell::text::TextShape;
     use crate::shell::tools::arithmetic::tests::Set;
     use crate::shell::tools::test::tests::Files;
 
@@ -230,14 +249,14 @@ mod tests {
     fn parse_words(condition: &str) -> Vec<ConditionWord> {
         let mut words = Vec::new();
         for word in condition.split(' ') {
-            let unknown = |shape| Fragment::expanded(Unknown::new(shape, Needs::Budget));
+            let unknown = |shape| ExpandedWordPart::from_unquoted_expansion(UnknownPiece::new(shape, Needs::Budget));
             let fragment = match word {
-                "$Word" => unknown(Shape::Word),
-                "$Line" => unknown(Shape::Line),
+                "$Word" => unknown(TextShape::Word),
+                "$Line" => unknown(TextShape::Line),
                 _ => match (word.strip_prefix('\''), word.strip_prefix('$')) {
-                    (Some(quoted), _) => Fragment::quoted(quoted.trim_end_matches('\'')),
-                    (_, Some(expanded)) => Fragment::expanded(expanded),
-                    _ => Fragment::bare(word),
+                    (Some(quoted), _) => ExpandedWordPart::from_quoted_text(quoted.trim_end_matches('\'')),
+                    (_, Some(expanded)) => ExpandedWordPart::from_unquoted_expansion(expanded),
+                    _ => ExpandedWordPart::from_unquoted_literal(word),
                 },
             };
             let is_bare = !fragment.is_quoted && !fragment.is_expanded;
@@ -247,7 +266,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn assert_truth(condition: &str, expected: Truth) {
+    fn assert_truth(condition: &str, expected: ConditionResult) {
         let mut variables = Set::default();
         variables.set("FIVE", Some(5));
         assert_eq!(evaluate_condition(&parse_words(condition), &Files, &mut variables), expected, "{condition}");
@@ -255,30 +274,30 @@ mod tests {
 
     #[test]
     fn evaluates_conditions() {
-        assert_truth("-f /there && ! -d /there", Truth::True);
-        assert_truth("a == b || ( -n x && -z '' )", Truth::True);
-        assert_truth("$-f == -f", Truth::True);
-        assert_truth("redis-0 == redis-*", Truth::True);
-        assert_truth("redis-0 == 'redis-*'", Truth::False);
-        assert_truth("abc != a?c", Truth::False);
-        assert_truth("FIVE -eq 5", Truth::True);
-        assert_truth("$7 -gt FIVE+1", Truth::True);
-        assert_truth("-v FIVE", Truth::True);
-        assert_truth("-v SIX", Truth::False);
-        assert_truth("redis-12 =~ ^redis-[0-9]+$", Truth::True);
-        assert_truth("redis-x =~ -([0-9]+)$", Truth::False);
-        assert_truth("a.b =~ 'a.b'", Truth::True);
-        assert_truth("axb =~ 'a.b'", Truth::False);
+        assert_truth("-f /there && ! -d /there", ConditionResult::True);
+        assert_truth("a == b || ( -n x && -z '' )", ConditionResult::True);
+        assert_truth("$-f == -f", ConditionResult::True);
+        assert_truth("redis-0 == redis-*", ConditionResult::True);
+        assert_truth("redis-0 == 'redis-*'", ConditionResult::False);
+        assert_truth("abc != a?c", ConditionResult::False);
+        assert_truth("FIVE -eq 5", ConditionResult::True);
+        assert_truth("$7 -gt FIVE+1", ConditionResult::True);
+        assert_truth("-v FIVE", ConditionResult::True);
+        assert_truth("-v SIX", ConditionResult::False);
+        assert_truth("redis-12 =~ ^redis-[0-9]+$", ConditionResult::True);
+        assert_truth("redis-x =~ -([0-9]+)$", ConditionResult::False);
+        assert_truth("a.b =~ 'a.b'", ConditionResult::True);
+        assert_truth("axb =~ 'a.b'", ConditionResult::False);
     }
 
     #[test]
     fn result_is_known_unless_it_depends_on_unknown_text() {
-        assert_truth("$Word == '' || a == a", Truth::True);
-        assert_truth("$Line == '' && a == b", Truth::False);
-        assert_truth("$Word == ?*", Truth::True);
-        assert_truth("$Word =~ ,", Truth::False);
-        assert_truth("$Line -eq 5", Truth::Unknown);
-        assert_truth("a < b", Truth::Unknown);
-        assert_truth("a b c d", Truth::Unknown);
+        assert_truth("$Word == '' || a == a", ConditionResult::True);
+        assert_truth("$Line == '' && a == b", ConditionResult::False);
+        assert_truth("$Word == ?*", ConditionResult::True);
+        assert_truth("$Word =~ ,", ConditionResult::False);
+        assert_truth("$Line -eq 5", ConditionResult::Unknown);
+        assert_truth("a < b", ConditionResult::Unknown);
+        assert_truth("a b c d", ConditionResult::Unknown);
     }
 }

@@ -3,71 +3,73 @@
 
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::text::{Piece, Shape, Text};
-use crate::shell::tools::escape::{Escape, Place, read_escape};
-use crate::shell::tools::symbols::{Symbol, symbols_of};
-use crate::shell::tools::unseen::{bounded, needs_of, unseen};
+use crate::shell::text::{PartialText, TextPiece, TextShape};
+use crate::shell::tools::escape::{Escape, EscapeContext, parse_escape_with_length};
+use crate::shell::tools::symbols::{Symbol, split_into_symbols};
+use crate::shell::tools::unseen::{find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large};
 
 /// Returns the output of `echo` with these arguments.
-pub(crate) fn echo(arguments: &[Text], dialect: Dialect) -> Text {
-    let needs = needs_of(arguments, &Needs::answer("which `echo` the shell has"));
-    let Some(options) = Options::parse(arguments, dialect) else {
+pub(crate) fn simulate_echo(arguments: &[PartialText], dialect: Dialect) -> PartialText {
+    let needs = find_first_missing_input(arguments, &Needs::answer("which `echo` the shell has"));
+    let Some(options) = EchoOptions::parse(arguments, dialect) else {
         // A single unknown argument is either printed as one line, or is an option and prints no line.
-        let is_one_line = matches!(arguments, [word] if word.unknown().is_some() && word.shape() <= Shape::Line);
-        return unseen(if is_one_line { Shape::Ended } else { Shape::Any }, &needs);
+        let is_one_line = matches!(arguments, [word] if word.first_unknown_piece().is_some() && word.overall_shape() <= TextShape::Line);
+        return make_unknown_text(if is_one_line { TextShape::Ended } else { TextShape::Any }, &needs);
     };
-    let mut output = if options.may_be_words { unseen(Shape::Line, &needs) } else { Text::default() };
-    let mut joined = Text::default();
+    let mut output =
+        if options.may_be_printed { make_unknown_text(TextShape::Line, &needs) } else { PartialText::default() };
+    let mut joined = PartialText::default();
     for (index, word) in arguments.iter().skip(options.count).enumerate() {
         joined.push_str(if index == 0 { "" } else { " " });
-        joined.push(word);
+        joined.push_text(word);
     }
-    if let Some(context) = options.place(dialect) {
-        if push_read(&mut output, &joined, (context, dialect), &needs) {
-            return bounded(output, &needs);
+    if let Some(context) = options.escape_context(dialect) {
+        if append_unescaped_and_report_if_output_ends(&mut output, &joined, (context, dialect), &needs) {
+            return replace_with_unknown_if_too_large(output, &needs);
         }
     } else {
-        output.push(&joined);
+        output.push_text(&joined);
     }
-    match options.newline {
+    match options.prints_newline {
         Some(true) => output.push_str("\n"),
         Some(false) => {}
-        None => output.push(&unseen(Shape::Any, &needs)),
+        None => output.push_text(&make_unknown_text(TextShape::Any, &needs)),
     }
-    bounded(output, &needs)
+    replace_with_unknown_if_too_large(output, &needs)
 }
 
 /// The options at the start of the arguments of `echo`.
 #[derive(Debug, Default)]
-struct Options {
+struct EchoOptions {
     count: usize,
     /// True if some shell prints the options as ordinary arguments.
-    may_be_words: bool,
+    may_be_printed: bool,
     /// True if `echo` prints a trailing line break; `None` if the shells disagree.
-    newline: Option<bool>,
-    reads_backslashes: bool,
+    prints_newline: Option<bool>,
+    interprets_escapes: bool,
 }
 
-impl Options {
+impl EchoOptions {
     /// Parses the leading options of `echo`; `None` if it is uncertain which arguments are options.
-    fn parse(arguments: &[Text], dialect: Dialect) -> Option<Self> {
-        let mut options = Self { newline: Some(true), ..Self::default() };
+    fn parse(arguments: &[PartialText], dialect: Dialect) -> Option<Self> {
+        let mut options = Self { prints_newline: Some(true), ..Self::default() };
         for word in arguments {
-            let Some(known) = word.known() else {
+            let Some(known) = word.as_known_str() else {
                 if may_be_option(word) {
                     return None;
                 }
                 break;
             };
-            let Some(letters) = option_letters(known) else { break };
+            let Some(letters) = parse_option_letters(known) else { break };
             if letters.contains('E') {
                 return None;
             }
             let shells_agree = dialect == Dialect::Bash || (known == "-n" && options.count == 0);
-            options.may_be_words |= !shells_agree;
-            options.reads_backslashes |= letters.contains('e');
+            options.may_be_printed |= !shells_agree;
+            options.interprets_escapes |= letters.contains('e');
             if letters.contains('n') {
-                options.newline = if shells_agree || options.newline == Some(false) { Some(false) } else { None };
+                options.prints_newline =
+                    if shells_agree || options.prints_newline == Some(false) { Some(false) } else { None };
             }
             options.count += 1;
         }
@@ -75,26 +77,26 @@ impl Options {
     }
 
     /// Returns the rules by which backslashes are interpreted; `None` if no shell of `dialect` interprets them.
-    fn place(&self, dialect: Dialect) -> Option<Place> {
-        match (self.reads_backslashes, dialect) {
-            (true, _) => Some(Place::Echo),
-            (false, Dialect::Posix) => Some(Place::EchoOfDash),
+    fn escape_context(&self, dialect: Dialect) -> Option<EscapeContext> {
+        match (self.interprets_escapes, dialect) {
+            (true, _) => Some(EscapeContext::EchoWithEscapes),
+            (false, Dialect::Posix) => Some(EscapeContext::PlainEcho),
             (false, Dialect::Bash) => None,
         }
     }
 }
 
 /// Returns the letters of `word` if it is `-n`, `-e`, `-E` or a combination, such as `-ne`.
-fn option_letters(word: &str) -> Option<&str> {
+fn parse_option_letters(word: &str) -> Option<&str> {
     let letters = word.strip_prefix('-')?;
     (!letters.is_empty() && letters.chars().all(|letter| "neE".contains(letter))).then_some(letters)
 }
 
 /// Returns true if `word`, which has unknown pieces, may be an option of `echo`.
-fn may_be_option(word: &Text) -> bool {
+fn may_be_option(word: &PartialText) -> bool {
     let mut is_first = true;
     for piece in word.pieces() {
-        if let Piece::Known(known) = piece {
+        if let TextPiece::Known(known) = piece {
             let letters = if is_first { known.strip_prefix('-') } else { Some(known.as_str()) };
             if !letters.is_some_and(|letters| {
                 letters.chars().all(|letter| "neE".contains(letter) || !is_first && letter == '-')
@@ -104,54 +106,59 @@ fn may_be_option(word: &Text) -> bool {
         }
         is_first = false;
     }
-    word.may_begin_with('-') && word.shape() != Shape::Token // A `Token` is a password, which is assumed not to be `-n`.
+    word.may_begin_with('-') && word.overall_shape() != TextShape::Token // A `Token` is a password, which is assumed not to be `-n`.
 }
 
 /// Appends `text` to `output` and interprets its backslash escapes. Returns true if nothing may be appended afterwards,
 /// because of `\c` or because the rest is unknown.
-pub(crate) fn push_read(output: &mut Text, text: &Text, escape_rules: (Place, Dialect), needs: &Needs) -> bool {
+pub(crate) fn append_unescaped_and_report_if_output_ends(
+    output: &mut PartialText,
+    text: &PartialText,
+    escape_rules: (EscapeContext, Dialect),
+    needs: &Needs,
+) -> bool {
     let (context, dialect) = escape_rules;
-    let symbols = symbols_of(text);
+    let symbols = split_into_symbols(text);
     let mut rest = symbols.as_slice();
     let mut known = String::new();
     while let Some((symbol, after)) = rest.split_first() {
         rest = after;
         match symbol {
-            Symbol::Run(unknown) if unknown.shape != Shape::Any => {
+            Symbol::UnknownText(unknown) if unknown.shape != TextShape::Any => {
                 output.push_str(&known);
                 known.clear();
-                output.push_piece(&Piece::Unknown(unknown.clone()));
+                output.push_piece(&TextPiece::Unknown(unknown.clone()));
             }
             Symbol::Char('\\') => {
-                let (escape, count) = read_escape(after, context, dialect);
+                let (escape, count) = parse_escape_with_length(after, context, dialect);
                 rest = after.get(count..).unwrap_or_default();
                 match escape {
                     Escape::Char(letter) => known.push(letter),
-                    Escape::Itself => {
+                    Escape::Literal => {
                         known.push('\\');
-                        known.extend(after.iter().take(count).filter_map(Symbol::letter));
+                        known.extend(after.iter().take(count).filter_map(Symbol::known_char));
                     }
-                    Escape::Unsure(shape) => {
+                    Escape::ShellDependent(shape) => {
                         output.push_str(&known);
                         known.clear();
-                        output.push(&unseen(shape, needs));
+                        output.push_text(&make_unknown_text(shape, needs));
                     }
                     Escape::Stop => {
                         output.push_str(&known);
                         return true;
                     }
-                    Escape::Lost => {
+                    Escape::RestUnknown => {
                         output.push_str(&known);
-                        output.push(&unseen(Shape::Any, needs));
+                        output.push_text(&make_unknown_text(TextShape::Any, needs));
                         return true;
                     }
                 }
             }
             Symbol::Char(letter) => known.push(*letter),
             // The unknown piece may contain a backslash.
-            Symbol::Run(_) => {
+            Symbol::UnknownText(_) => {
                 output.push_str(&known);
-                output.push(&unseen(Shape::Any, needs));
+                output.push_text(&make_unknown_text(TextShape::Any, needs));
                 return true;
             }
         }
@@ -163,11 +170,11 @@ pub(crate) fn push_read(output: &mut Text, text: &Text, escape_rules: (Place, Di
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     fn known_output(words: &[&str], dialect: Dialect) -> Option<String> {
-        let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
-        echo(&words, dialect).known().map(str::to_owned)
+        let words: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
+        simulate_echo(&words, dialect).as_known_str().map(str::to_owned)
     }
 
     #[test]
@@ -189,23 +196,23 @@ mod tests {
         assert_eq!(known_output(&["a\\nb"], Dialect::Posix), None);
         assert_eq!(known_output(&["-n", "-n"], Dialect::Posix), None);
         assert_eq!(known_output(&["-eE", "a\\nb"], Dialect::Bash), None);
-        let output = echo(&["-e".into(), "port 1\\nsave \"\"".into()], Dialect::Posix);
-        assert!(matches!(output.pieces(), [Piece::Unknown(unknown), Piece::Known(known)]
-            if unknown.shape == Shape::Line && known == "port 1\nsave \"\"\n"));
+        let output = simulate_echo(&["-e".into(), "port 1\\nsave \"\"".into()], Dialect::Posix);
+        assert!(matches!(output.pieces(), [TextPiece::Unknown(unknown), TextPiece::Known(known)]
+            if unknown.shape == TextShape::Line && known == "port 1\nsave \"\"\n"));
     }
 
     #[test]
     fn keeps_unknown_pieces() {
-        let unknown_text = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        let mut line = unknown_text(Shape::Word);
+        let unknown_text = |shape| PartialText::from(UnknownPiece::new(shape, Needs::Budget));
+        let mut line = unknown_text(TextShape::Word);
         line.push_str("\n");
-        assert_eq!(echo(&[unknown_text(Shape::Word)], Dialect::Posix), line);
-        assert_eq!(echo(&[unknown_text(Shape::Line)], Dialect::Bash), unknown_text(Shape::Ended));
-        let output = echo(&["a".into(), unknown_text(Shape::Line)], Dialect::Bash);
-        assert_eq!((output.known_start(), output.known_end()), ("a ", "\n"));
-        let output = echo(&["a".into(), unknown_text(Shape::Line)], Dialect::Posix);
-        assert_eq!((output.known_start(), output.known_end()), ("a ", "\n"));
-        let output = echo(&["a".into(), unknown_text(Shape::Any)], Dialect::Posix);
-        assert_eq!((output.known_start(), output.known_end()), ("a ", ""));
+        assert_eq!(simulate_echo(&[unknown_text(TextShape::Word)], Dialect::Posix), line);
+        assert_eq!(simulate_echo(&[unknown_text(TextShape::Line)], Dialect::Bash), unknown_text(TextShape::Ended));
+        let output = simulate_echo(&["a".into(), unknown_text(TextShape::Line)], Dialect::Bash);
+        assert_eq!((output.known_prefix(), output.known_suffix()), ("a ", "\n"));
+        let output = simulate_echo(&["a".into(), unknown_text(TextShape::Line)], Dialect::Posix);
+        assert_eq!((output.known_prefix(), output.known_suffix()), ("a ", "\n"));
+        let output = simulate_echo(&["a".into(), unknown_text(TextShape::Any)], Dialect::Posix);
+        assert_eq!((output.known_prefix(), output.known_suffix()), ("a ", ""));
     }
 }

@@ -2,163 +2,178 @@
 
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::text::{Piece, Shape, Text};
-use crate::shell::tools::echo::push_read;
-use crate::shell::tools::escape::{Escape, Place, read_escape};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::symbols::{Symbol, symbols_of};
-use crate::shell::tools::unseen::{MAX_OUTPUT, bounded, needs_of, unseen};
+use crate::shell::text::{PartialText, TextPiece, TextShape};
+use crate::shell::tools::echo::append_unescaped_and_report_if_output_ends;
+use crate::shell::tools::escape::{Escape, EscapeContext, parse_escape_with_length};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::symbols::{Symbol, split_into_symbols};
+use crate::shell::tools::unseen::{
+    MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large,
+};
 
 /// The largest field width and precision that are supported.
 const MAX_WIDTH: usize = 256;
 
 /// Returns the output and exit status of `printf` with the arguments `words`. With bash's `-v`, the result is unknown.
-pub(crate) fn printf(words: &[Text], dialect: Dialect) -> Filtered {
-    let needs = needs_of(words, &Needs::answer("what `printf` prints"));
+pub(crate) fn evaluate_printf(words: &[PartialText], dialect: Dialect) -> CommandOutput {
+    let needs = find_first_missing_input(words, &Needs::answer("what `printf` prints"));
     let words = match words {
-        [first, rest @ ..] if first.known() == Some("--") => rest,
-        [first, ..] if first.may_begin_with('-') => return Filtered::unknown(&needs),
+        [first, rest @ ..] if first.as_known_str() == Some("--") => rest,
+        [first, ..] if first.may_begin_with('-') => return CommandOutput::unknown(&needs),
         _ => words,
     };
-    let Some((format, arguments)) = words.split_first() else { return Filtered::failure() };
-    let symbols = symbols_of(format);
-    let mut printer =
-        Printer { arguments, dialect, needs, output: Text::default(), status: Some(true), is_over: false };
+    let Some((format, arguments)) = words.split_first() else { return CommandOutput::failure() };
+    let symbols = split_into_symbols(format);
+    let mut printer = PrintfState {
+        arguments,
+        dialect,
+        needs,
+        output: PartialText::default(),
+        status: Some(true),
+        is_stopped: false,
+    };
     loop {
         let argument_count = printer.arguments.len();
-        printer.print_once(&symbols);
-        if printer.is_over || printer.arguments.is_empty() || printer.arguments.len() == argument_count {
+        printer.print_format_once(&symbols);
+        if printer.is_stopped || printer.arguments.is_empty() || printer.arguments.len() == argument_count {
             break;
         }
-        if printer.output.size() > MAX_OUTPUT {
-            return Filtered::unknown(&printer.needs);
+        if printer.output.size_in_bytes() > MAX_OUTPUT {
+            return CommandOutput::unknown(&printer.needs);
         }
     }
-    Filtered { output: bounded(printer.output, &printer.needs), status: printer.status }
+    CommandOutput { output: replace_with_unknown_if_too_large(printer.output, &printer.needs), status: printer.status }
 }
 
-struct Printer<'w> {
-    arguments: &'w [Text],
+struct PrintfState<'w> {
+    arguments: &'w [PartialText],
     dialect: Dialect,
     needs: Needs,
-    output: Text,
+    output: PartialText,
     status: Option<bool>,
     /// True if printing has stopped, or if all further output is unknown.
-    is_over: bool,
+    is_stopped: bool,
 }
 
-impl<'w> Printer<'w> {
-    fn print_once(&mut self, format: &[Symbol]) {
+impl<'w> PrintfState<'w> {
+    fn print_format_once(&mut self, format: &[Symbol]) {
         let mut rest = format;
         while let Some((symbol, after)) = rest.split_first() {
-            if self.is_over {
+            if self.is_stopped {
                 return;
             }
             rest = match symbol {
-                Symbol::Char('%') => self.print_conversion(after),
-                Symbol::Char('\\') => self.print_escape(after),
-                Symbol::Char(_) => self.print_plain(rest),
-                Symbol::Run(unknown) if unknown.shape <= Shape::Token => {
-                    self.output.push_piece(&Piece::Unknown(unknown.clone()));
+                Symbol::Char('%') => self.print_percent_conversion(after),
+                Symbol::Char('\\') => self.print_backslash_escape(after),
+                Symbol::Char(_) => self.print_leading_literal_text(rest),
+                Symbol::UnknownText(unknown) if unknown.shape <= TextShape::Token => {
+                    self.output.push_piece(&TextPiece::Unknown(unknown.clone()));
                     after
                 }
                 // Unknown text in the format string may contain a conversion such as `%s`.
-                Symbol::Run(_) => self.lose(),
+                Symbol::UnknownText(_) => self.stop_with_unknown_output(),
             };
         }
     }
 
     /// Prints the literal characters up to the next `%`, backslash or unknown text. Returns the rest of the format.
-    fn print_plain<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
-        let end = format.iter().position(|symbol| !is_plain(symbol)).unwrap_or(format.len());
+    fn print_leading_literal_text<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+        let end = format.iter().position(|symbol| !is_literal_format_char(symbol)).unwrap_or(format.len());
         let (plain, after) = format.split_at(end);
-        let plain: String = plain.iter().filter_map(Symbol::letter).collect();
+        let plain: String = plain.iter().filter_map(Symbol::known_char).collect();
         self.output.push_str(&plain);
         after
     }
 
-    fn print_escape<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
-        let (escape, count) = read_escape(format, Place::Format, self.dialect);
+    fn print_backslash_escape<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+        let (escape, count) = parse_escape_with_length(format, EscapeContext::PrintfFormat, self.dialect);
         match escape {
             Escape::Char(character) => self.output.push_str(character.encode_utf8(&mut [0; 4])),
-            Escape::Itself => {
-                let sequence: String = format.iter().take(count).filter_map(Symbol::letter).collect();
+            Escape::Literal => {
+                let sequence: String = format.iter().take(count).filter_map(Symbol::known_char).collect();
                 self.output.push_str("\\");
                 self.output.push_str(&sequence);
             }
-            Escape::Unsure(shape) => {
+            Escape::ShellDependent(shape) => {
                 self.status = None;
-                self.output.push(&unseen(shape, &self.needs));
+                self.output.push_text(&make_unknown_text(shape, &self.needs));
             }
-            Escape::Stop | Escape::Lost => return self.lose(),
+            Escape::Stop | Escape::RestUnknown => return self.stop_with_unknown_output(),
         }
         format.get(count..).unwrap_or_default()
     }
 
-    fn print_conversion<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+    fn print_percent_conversion<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
         if let [Symbol::Char('%'), rest @ ..] = format {
             self.output.push_str("%");
             return rest;
         }
-        let Some((conversion, rest)) = Conversion::read(format) else { return self.lose() };
+        let Some((conversion, rest)) = ConversionSpec::parse_after_percent(format) else {
+            return self.stop_with_unknown_output();
+        };
         let (argument, remaining_arguments) = match self.arguments.split_first() {
             Some((argument, remaining_arguments)) => (Some(argument), remaining_arguments),
             None => (None, self.arguments),
         };
         self.arguments = remaining_arguments;
         match conversion.letter {
-            's' => self.print_string(&conversion, argument),
-            'c' => self.print_first(&conversion, argument),
-            'b' => self.print_escaped(&conversion, argument),
-            'd' | 'i' | 'u' | 'o' | 'x' | 'X' => self.print_number(&conversion, argument),
-            _ => return self.lose(),
+            's' => self.print_string_argument(&conversion, argument),
+            'c' => self.print_first_char_of_argument(&conversion, argument),
+            'b' => self.print_argument_expanding_escapes(&conversion, argument),
+            'd' | 'i' | 'u' | 'o' | 'x' | 'X' => self.print_integer_argument(&conversion, argument),
+            _ => return self.stop_with_unknown_output(),
         }
         rest
     }
 
-    fn print_string(&mut self, conversion: &Conversion, argument: Option<&'w Text>) {
-        let empty = Text::default();
+    fn print_string_argument(&mut self, conversion: &ConversionSpec, argument: Option<&'w PartialText>) {
+        let empty = PartialText::default();
         let text = argument.unwrap_or(&empty);
-        if conversion.is_plain() {
-            self.output.push(text);
+        if conversion.has_no_modifiers() {
+            self.output.push_text(text);
             return;
         }
-        match text.known().filter(|known| known.is_ascii()) {
+        match text.as_known_str().filter(|known| known.is_ascii()) {
             Some(known) => {
                 let known = known.get(..conversion.precision.unwrap_or(known.len())).unwrap_or(known);
-                self.output.push_str(&conversion.pad(known, ' '));
+                self.output.push_str(&conversion.pad_to_width(known, ' '));
             }
-            None => self.output.push(&unseen(text.shape().max(Shape::Line), &self.needs)),
+            None => self.output.push_text(&make_unknown_text(text.overall_shape().max(TextShape::Line), &self.needs)),
         }
     }
 
-    fn print_first(&mut self, conversion: &Conversion, argument: Option<&Text>) {
-        match argument.and_then(|argument| argument.known_start().chars().next()) {
-            Some(character) if character.is_ascii() && conversion.is_plain() => {
+    fn print_first_char_of_argument(&mut self, conversion: &ConversionSpec, argument: Option<&PartialText>) {
+        match argument.and_then(|argument| argument.known_prefix().chars().next()) {
+            Some(character) if character.is_ascii() && conversion.has_no_modifiers() => {
                 self.output.push_str(character.encode_utf8(&mut [0; 4]));
             }
-            _ => self.output.push(&unseen(Shape::Any, &self.needs)),
+            _ => self.output.push_text(&make_unknown_text(TextShape::Any, &self.needs)),
         }
     }
 
-    fn print_escaped(&mut self, conversion: &Conversion, argument: Option<&Text>) {
-        let empty = Text::default();
+    fn print_argument_expanding_escapes(&mut self, conversion: &ConversionSpec, argument: Option<&PartialText>) {
+        let empty = PartialText::default();
         let text = argument.unwrap_or(&empty);
-        if !conversion.is_plain() {
-            self.lose();
+        if !conversion.has_no_modifiers() {
+            self.stop_with_unknown_output();
             return;
         }
-        let mut unescaped = Text::default();
-        self.is_over = push_read(&mut unescaped, text, (Place::Argument, self.dialect), &self.needs);
+        let mut unescaped = PartialText::default();
+        self.is_stopped = append_unescaped_and_report_if_output_ends(
+            &mut unescaped,
+            text,
+            (EscapeContext::PrintfArgument, self.dialect),
+            &self.needs,
+        );
         // An unknown escape sequence may be invalid, so the exit status becomes unknown.
-        if unescaped.known().is_none() {
+        if unescaped.as_known_str().is_none() {
             self.status = None;
         }
-        self.output.push(&unescaped);
+        self.output.push_text(&unescaped);
     }
 
-    fn print_number(&mut self, conversion: &Conversion, argument: Option<&Text>) {
-        let number = match argument.map(Text::known) {
+    fn print_integer_argument(&mut self, conversion: &ConversionSpec, argument: Option<&PartialText>) {
+        let number = match argument.map(PartialText::as_known_str) {
             None => {
                 // Busybox treats a missing numeric argument as an error.
                 if self.dialect != Dialect::Bash {
@@ -166,32 +181,32 @@ impl<'w> Printer<'w> {
                 }
                 Some(0)
             }
-            Some(known) => known.and_then(whole_number),
+            Some(known) => known.and_then(parse_integer_argument),
         };
-        let printed = number.and_then(|number| conversion.number(number));
+        let printed = number.and_then(|number| conversion.format_integer(number));
         if let Some(printed) = printed {
             self.output.push_str(&printed);
             return;
         }
         self.status = None;
-        self.output.push(&unseen(Shape::Line, &self.needs));
+        self.output.push_text(&make_unknown_text(TextShape::Line, &self.needs));
     }
 
     /// Makes the remaining output and the exit status unknown, and stops printing. Returns an empty format.
-    fn lose<'s>(&mut self) -> &'s [Symbol] {
-        self.output.push(&unseen(Shape::Any, &self.needs));
+    fn stop_with_unknown_output<'s>(&mut self) -> &'s [Symbol] {
+        self.output.push_text(&make_unknown_text(TextShape::Any, &self.needs));
         self.status = None;
-        self.is_over = true;
+        self.is_stopped = true;
         &[]
     }
 }
 
-fn is_plain(symbol: &Symbol) -> bool {
+fn is_literal_format_char(symbol: &Symbol) -> bool {
     matches!(symbol, Symbol::Char(character) if !matches!(character, '%' | '\\'))
 }
 
 /// Parses an integer as all shells do: decimal, octal after `0`, or hexadecimal after `0x`.
-fn whole_number(word: &str) -> Option<i64> {
+fn parse_integer_argument(word: &str) -> Option<i64> {
     let (is_negative, digits) = word.strip_prefix('-').map_or((false, word), |digits| (true, digits));
     let (digits, base) = match digits.as_bytes() {
         [b'0', b'x' | b'X', ..] => (digits.get(2..)?, 16),
@@ -206,8 +221,8 @@ fn whole_number(word: &str) -> Option<i64> {
 }
 
 /// A conversion specification of `printf`, such as `%-5.2d`.
-struct Conversion {
-    is_left: bool,
+struct ConversionSpec {
+    is_left_aligned: bool,
     is_zero_padded: bool,
     /// The prefix of a non-negative number.
     sign: &'static str,
@@ -216,15 +231,15 @@ struct Conversion {
     letter: char,
 }
 
-impl Conversion {
+impl ConversionSpec {
     /// Parses the conversion after a `%`, and returns it with the rest of the format; `None` if it is not supported.
-    fn read(symbols: &[Symbol]) -> Option<(Self, &[Symbol])> {
+    fn parse_after_percent(symbols: &[Symbol]) -> Option<(Self, &[Symbol])> {
         let mut conversion =
-            Self { is_left: false, is_zero_padded: false, sign: "", width: 0, precision: None, letter: ' ' };
+            Self { is_left_aligned: false, is_zero_padded: false, sign: "", width: 0, precision: None, letter: ' ' };
         let mut rest = symbols;
         loop {
-            match rest.first()?.letter()? {
-                '-' => conversion.is_left = true,
+            match rest.first()?.known_char()? {
+                '-' => conversion.is_left_aligned = true,
                 '0' => conversion.is_zero_padded = true,
                 '+' => conversion.sign = "+",
                 ' ' if conversion.sign.is_empty() => conversion.sign = " ",
@@ -232,21 +247,21 @@ impl Conversion {
             }
             rest = rest.get(1..)?;
         }
-        (conversion.width, rest) = read_width(rest)?;
+        (conversion.width, rest) = parse_width_or_precision(rest)?;
         if let [Symbol::Char('.'), after @ ..] = rest {
-            let (precision, after) = read_width(after)?;
+            let (precision, after) = parse_width_or_precision(after)?;
             conversion.precision = Some(precision);
             rest = after;
         }
-        conversion.letter = rest.first()?.letter()?;
+        conversion.letter = rest.first()?.known_char()?;
         Some((conversion, rest.get(1..)?))
     }
 
-    fn is_plain(&self) -> bool {
+    fn has_no_modifiers(&self) -> bool {
         self.width == 0 && self.precision.is_none() && !self.is_zero_padded && self.sign.is_empty()
     }
 
-    fn number(&self, number: i64) -> Option<String> {
+    fn format_integer(&self, number: i64) -> Option<String> {
         let digits = match self.letter {
             'd' | 'i' => number.unsigned_abs().to_string(),
             'u' => number.cast_unsigned().to_string(),
@@ -266,21 +281,21 @@ impl Conversion {
             self.sign
         };
         let mut min_digits = self.precision.unwrap_or(1);
-        if self.is_zero_padded && !self.is_left && self.precision.is_none() {
+        if self.is_zero_padded && !self.is_left_aligned && self.precision.is_none() {
             min_digits = self.width.saturating_sub(sign.len());
         }
         let digits = format!("{}{digits}", "0".repeat(min_digits.saturating_sub(digits.len())));
-        Some(self.pad(&format!("{sign}{digits}"), ' '))
+        Some(self.pad_to_width(&format!("{sign}{digits}"), ' '))
     }
 
-    fn pad(&self, text: &str, padding_char: char) -> String {
+    fn pad_to_width(&self, text: &str, padding_char: char) -> String {
         let padding = padding_char.to_string().repeat(self.width.saturating_sub(text.len()));
-        if self.is_left { format!("{text}{padding}") } else { format!("{padding}{text}") }
+        if self.is_left_aligned { format!("{text}{padding}") } else { format!("{padding}{text}") }
     }
 }
 
 /// Parses a width or precision, which is 0 if there are no digits; `None` if it exceeds [`MAX_WIDTH`].
-fn read_width(symbols: &[Symbol]) -> Option<(usize, &[Symbol])> {
+fn parse_width_or_precision(symbols: &[Symbol]) -> Option<(usize, &[Symbol])> {
     let mut width = 0_usize;
     let mut rest = symbols;
     while let [Symbol::Char(digit @ '0'..='9'), after @ ..] = rest {
@@ -296,14 +311,14 @@ fn read_width(symbols: &[Symbol]) -> Option<(usize, &[Symbol])> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     #[track_caller]
     fn assert_prints(words: &[&str], expected: &str) {
-        let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
+        let words: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
         for dialect in [Dialect::Posix, Dialect::Bash] {
-            let printed = printf(&words, dialect);
-            assert_eq!(printed.output.known(), Some(expected), "{words:?}");
+            let printed = evaluate_printf(&words, dialect);
+            assert_eq!(printed.output.as_known_str(), Some(expected), "{words:?}");
             assert_eq!(printed.status, Some(true), "{words:?}");
         }
     }
@@ -330,14 +345,17 @@ mod tests {
 
     #[test]
     fn keeps_unknown_pieces() {
-        let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        let printed = printf(&["requirepass %s\\n".into(), unknown(Shape::Line)], Dialect::Posix).output;
-        assert_eq!((printed.known_start(), printed.known_end()), ("requirepass ", "\n"));
-        assert_eq!(printed.unknown().unwrap().shape, Shape::Line);
-        let printed = printf(&["%d\\n".into(), unknown(Shape::Word)], Dialect::Posix);
-        assert_eq!((printed.output.known_end(), printed.status), ("\n", None));
-        assert_eq!(printf(&[unknown(Shape::Line)], Dialect::Bash).output, Text::any(Needs::Budget));
-        assert_eq!(printf(&["-v".into(), "x".into()], Dialect::Bash).output.known(), None);
-        assert_eq!(printf(&["%q".into(), "x".into()], Dialect::Bash).output.known(), None);
+        let unknown = |shape| PartialText::from(UnknownPiece::new(shape, Needs::Budget));
+        let printed = evaluate_printf(&["requirepass %s\\n".into(), unknown(TextShape::Line)], Dialect::Posix).output;
+        assert_eq!((printed.known_prefix(), printed.known_suffix()), ("requirepass ", "\n"));
+        assert_eq!(printed.first_unknown_piece().unwrap().shape, TextShape::Line);
+        let printed = evaluate_printf(&["%d\\n".into(), unknown(TextShape::Word)], Dialect::Posix);
+        assert_eq!((printed.output.known_suffix(), printed.status), ("\n", None));
+        assert_eq!(
+            evaluate_printf(&[unknown(TextShape::Line)], Dialect::Bash).output,
+            PartialText::fully_unknown(Needs::Budget)
+        );
+        assert_eq!(evaluate_printf(&["-v".into(), "x".into()], Dialect::Bash).output.as_known_str(), None);
+        assert_eq!(evaluate_printf(&["%q".into(), "x".into()], Dialect::Bash).output.as_known_str(), None);
     }
 }

@@ -4,8 +4,8 @@
 //! is known only if the expression is unambiguous.
 
 use crate::shell::dialect::Dialect;
-use crate::shell::text::Text;
-pub(crate) use crate::shell::tools::truth::Truth;
+use crate::shell::text::PartialText;
+pub(crate) use crate::shell::tools::truth::ConditionResult;
 
 /// The file checks that `test` needs. Each returns `None` if the answer is unknown. A path is passed as the script
 /// writes it, so it may be relative.
@@ -17,7 +17,7 @@ pub(crate) trait FileTests {
     /// Evaluates `test -d`: the path is a folder.
     fn is_folder(&self, path: &str) -> Option<bool>;
     /// Evaluates `test -s`: the file exists and is not empty.
-    fn is_filled(&self, path: &str) -> Option<bool>;
+    fn is_non_empty_file(&self, path: &str) -> Option<bool>;
     /// Evaluates `test -r`: the file is readable.
     fn is_readable(&self, path: &str) -> Option<bool>;
     /// Evaluates `test -w`: the file is writable.
@@ -25,26 +25,31 @@ pub(crate) trait FileTests {
     /// Evaluates `test -x`: the file is executable.
     fn is_executable(&self, path: &str) -> Option<bool>;
     /// Evaluates `test -L` and `test -h`: the path is a symbolic link.
-    fn is_link(&self, path: &str) -> Option<bool>;
+    fn is_symlink(&self, path: &str) -> Option<bool>;
 }
 
 /// Evaluates the command `test` or `[`. The arguments of `[` must end with `]`.
-pub(crate) fn evaluate_test(command_name: &str, arguments: &[Text], dialect: Dialect, files: &dyn FileTests) -> Truth {
+pub(crate) fn evaluate_test(
+    command_name: &str,
+    arguments: &[PartialText],
+    dialect: Dialect,
+    files: &dyn FileTests,
+) -> ConditionResult {
     let words = match (command_name, arguments) {
-        ("[", [words @ .., last]) if last.known() == Some("]") => words,
-        ("[", [.., last]) if last.may_be("]") => return Truth::Unknown,
-        ("[", _) => return Truth::Error,
+        ("[", [words @ .., last]) if last.as_known_str() == Some("]") => words,
+        ("[", [.., last]) if last.may_equal("]") => return ConditionResult::Unknown,
+        ("[", _) => return ConditionResult::Error,
         _ => arguments,
     };
-    Test { dialect, files }.evaluate(words)
+    TestEvaluator { dialect, files }.evaluate_arguments(words)
 }
 
 /// A binary operator of `test`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Binary {
+pub(super) enum TestBinaryOperator {
     Equal,
     Differs,
-    Number(NumberOrder),
+    Number(IntegerComparison),
     /// The operator `-a` between two single words. `Or` is the corresponding `-o`.
     And,
     Or,
@@ -54,7 +59,7 @@ pub(super) enum Binary {
 
 /// An integer comparison of `test`: `-eq`, `-ne`, `-lt`, `-le`, `-gt` or `-ge`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum NumberOrder {
+pub(super) enum IntegerComparison {
     Equal,
     Differs,
     Less,
@@ -63,8 +68,8 @@ pub(super) enum NumberOrder {
     GreaterOrEqual,
 }
 
-impl NumberOrder {
-    pub(super) fn of(operator: &str) -> Option<Self> {
+impl IntegerComparison {
+    pub(super) fn from_operator(operator: &str) -> Option<Self> {
         Some(match operator {
             "-eq" => Self::Equal,
             "-ne" => Self::Differs,
@@ -76,7 +81,7 @@ impl NumberOrder {
         })
     }
 
-    pub(super) fn holds(self, left: i64, right: i64) -> bool {
+    pub(super) fn compare(self, left: i64, right: i64) -> bool {
         match self {
             Self::Equal => left == right,
             Self::Differs => left != right,
@@ -89,158 +94,179 @@ impl NumberOrder {
 }
 
 /// Returns true if `word` has the form of a unary operator, such as `-f`.
-fn may_be_unary(word: &str) -> bool {
+fn may_be_unary_operator(word: &str) -> bool {
     word.len() == 2 && word.starts_with('-')
 }
 
 /// Evaluates `test -n`: true if `text` is certainly not empty, false if it is certainly empty, and otherwise unknown.
-pub(super) fn filled(text: &Text) -> Truth {
-    if text.is_filled() {
-        Truth::True
+pub(super) fn evaluate_non_empty(text: &PartialText) -> ConditionResult {
+    if text.is_certainly_non_empty() {
+        ConditionResult::True
     } else if text.is_empty() {
-        Truth::False
+        ConditionResult::False
     } else {
-        Truth::Unknown
+        ConditionResult::Unknown
     }
 }
 
 /// Evaluates the string comparison `left = right`.
-pub(super) fn equal(left: &Text, right: &Text) -> Truth {
-    match (left.known(), right.known()) {
+pub(super) fn evaluate_string_equality(left: &PartialText, right: &PartialText) -> ConditionResult {
+    match (left.as_known_str(), right.as_known_str()) {
         (Some(left), Some(right)) => (left == right).into(),
-        _ if left.certainly_differs_from(right) => Truth::False,
-        _ => Truth::Unknown,
+        _ if left.certainly_differs_from(right) => ConditionResult::False,
+        _ => ConditionResult::Unknown,
     }
 }
 
 /// Evaluates a unary operator such as `-f`; `None` if the operator is not one of the supported, portable ones.
-pub(super) fn unary(operator: &str, operand: &Text, files: &dyn FileTests) -> Option<Truth> {
+pub(super) fn evaluate_unary_operator(
+    operator: &str,
+    operand: &PartialText,
+    files: &dyn FileTests,
+) -> Option<ConditionResult> {
     let test = match operator {
-        "-n" => return Some(filled(operand)),
-        "-z" => return Some(filled(operand).not()),
+        "-n" => return Some(evaluate_non_empty(operand)),
+        "-z" => return Some(evaluate_non_empty(operand).not()),
         "-e" => FileTests::exists,
         "-f" => FileTests::is_file,
         "-d" => FileTests::is_folder,
-        "-s" => FileTests::is_filled,
+        "-s" => FileTests::is_non_empty_file,
         "-r" => FileTests::is_readable,
         "-w" => FileTests::is_writable,
         "-x" => FileTests::is_executable,
-        "-L" | "-h" => FileTests::is_link,
+        "-L" | "-h" => FileTests::is_symlink,
         _ => return None,
     };
-    Some(match operand.known() {
-        Some("") => Truth::False,
+    Some(match operand.as_known_str() {
+        Some("") => ConditionResult::False,
         Some(path) => test(files, path).into(),
-        None => Truth::Unknown,
+        None => ConditionResult::Unknown,
     })
 }
 
-struct Test<'f> {
+struct TestEvaluator<'f> {
     dialect: Dialect,
     files: &'f dyn FileTests,
 }
 
-impl Test<'_> {
-    fn evaluate(&self, words: &[Text]) -> Truth {
+impl TestEvaluator<'_> {
+    fn evaluate_arguments(&self, words: &[PartialText]) -> ConditionResult {
         match words {
-            [] => Truth::False,
-            [word] => filled(word),
-            [operator, word] => self.two(operator, word),
-            [left, operator, right] => self.three(left, operator, right),
-            [first, rest @ ..] if words.len() == 4 && first.known() == Some("!") => match rest {
-                [_, operator, _] if matches!(self.binary_of(operator), Some(Binary::And | Binary::Or)) => {
-                    Truth::Unknown
+            [] => ConditionResult::False,
+            [word] => evaluate_non_empty(word),
+            [operator, word] => self.evaluate_two_arguments(operator, word),
+            [left, operator, right] => self.evaluate_three_arguments(left, operator, right),
+            [first, rest @ ..] if words.len() == 4 && first.as_known_str() == Some("!") => match rest {
+                [_, operator, _]
+                    if matches!(
+                        self.parse_binary_operator(operator),
+                        Some(TestBinaryOperator::And | TestBinaryOperator::Or)
+                    ) =>
+                {
+                    ConditionResult::Unknown
                 }
-                _ => self.evaluate(rest).not(),
+                _ => self.evaluate_arguments(rest).not(),
             },
-            _ => self.many(words),
+            _ => self.evaluate_and_or_chain(words),
         }
     }
 
-    fn two(&self, operator: &Text, word: &Text) -> Truth {
-        match operator.known() {
-            Some("!") => filled(word).not(),
-            Some("(" | ")") | None => Truth::Unknown,
-            Some(operator) => match unary(operator, word, self.files) {
+    fn evaluate_two_arguments(&self, operator: &PartialText, word: &PartialText) -> ConditionResult {
+        match operator.as_known_str() {
+            Some("!") => evaluate_non_empty(word).not(),
+            Some("(" | ")") | None => ConditionResult::Unknown,
+            Some(operator) => match evaluate_unary_operator(operator, word, self.files) {
                 Some(truth) => truth,
-                None if may_be_unary(operator) || !is_operand(word) => Truth::Unknown,
-                None => Truth::Error,
+                None if may_be_unary_operator(operator) || !cannot_be_operator(word) => ConditionResult::Unknown,
+                None => ConditionResult::Error,
             },
         }
     }
 
-    fn three(&self, left: &Text, operator: &Text, right: &Text) -> Truth {
-        if let Some(binary) = self.binary_of(operator) {
-            let is_logical = matches!(binary, Binary::And | Binary::Or);
-            if is_logical && !(is_operand(left) && is_operand(right)) {
-                return Truth::Unknown;
+    fn evaluate_three_arguments(
+        &self,
+        left: &PartialText,
+        operator: &PartialText,
+        right: &PartialText,
+    ) -> ConditionResult {
+        if let Some(binary) = self.parse_binary_operator(operator) {
+            let is_logical = matches!(binary, TestBinaryOperator::And | TestBinaryOperator::Or);
+            if is_logical && !(cannot_be_operator(left) && cannot_be_operator(right)) {
+                return ConditionResult::Unknown;
             }
-            return compare(left, binary, right);
+            return evaluate_binary_operator(left, binary, right);
         }
-        match (left.known(), operator.known()) {
-            (Some("!"), Some(_)) => self.two(operator, right).not(),
-            (Some("("), Some(_)) if right.known() == Some(")") => filled(operator),
-            (Some(first), Some(second)) if !matches!(first, "(" | ")") && is_plain(second) && is_operand(right) => {
-                Truth::Error
+        match (left.as_known_str(), operator.as_known_str()) {
+            (Some("!"), Some(_)) => self.evaluate_two_arguments(operator, right).not(),
+            (Some("("), Some(_)) if right.as_known_str() == Some(")") => evaluate_non_empty(operator),
+            (Some(first), Some(second))
+                if !matches!(first, "(" | ")")
+                    && is_neither_operator_nor_option(second)
+                    && cannot_be_operator(right) =>
+            {
+                ConditionResult::Error
             }
-            _ => Truth::Unknown,
+            _ => ConditionResult::Unknown,
         }
     }
 
-    fn binary_of(&self, operator: &Text) -> Option<Binary> {
-        let operator = operator.known()?;
+    fn parse_binary_operator(&self, operator: &PartialText) -> Option<TestBinaryOperator> {
+        let operator = operator.as_known_str()?;
         Some(match operator {
-            "=" => Binary::Equal,
-            "==" if self.dialect == Dialect::Bash => Binary::Equal,
-            "!=" => Binary::Differs,
-            "-a" => Binary::And,
-            "-o" => Binary::Or,
-            "==" | "=~" | "<" | ">" | "-nt" | "-ot" | "-ef" => Binary::Other,
-            _ => Binary::Number(NumberOrder::of(operator)?),
+            "=" => TestBinaryOperator::Equal,
+            "==" if self.dialect == Dialect::Bash => TestBinaryOperator::Equal,
+            "!=" => TestBinaryOperator::Differs,
+            "-a" => TestBinaryOperator::And,
+            "-o" => TestBinaryOperator::Or,
+            "==" | "=~" | "<" | ">" | "-nt" | "-ot" | "-ef" => TestBinaryOperator::Other,
+            _ => TestBinaryOperator::Number(IntegerComparison::from_operator(operator)?),
         })
     }
 
     /// Evaluates a longer expression, which consists of comparisons joined by `-a` and `-o`.
-    fn many(&self, words: &[Text]) -> Truth {
+    fn evaluate_and_or_chain(&self, words: &[PartialText]) -> ConditionResult {
         let mut rest = words;
-        let mut any: Option<Truth> = None;
-        let mut all: Option<Truth> = None;
+        let mut any: Option<ConditionResult> = None;
+        let mut all: Option<ConditionResult> = None;
         loop {
-            let Some((truth, after)) = self.primary(rest) else { return Truth::Unknown };
+            let Some((truth, after)) = self.evaluate_first_comparison(rest) else { return ConditionResult::Unknown };
             let joined = all.map_or(truth, |all| all.and(truth));
             let Some((connector, after)) = after.split_first() else {
                 return any.map_or(joined, |any| any.or(joined));
             };
-            match connector.known() {
+            match connector.as_known_str() {
                 Some("-a") => all = Some(joined),
                 Some("-o") => {
                     any = Some(any.map_or(joined, |any| any.or(joined)));
                     all = None;
                 }
-                _ => return Truth::Unknown,
+                _ => return ConditionResult::Unknown,
             }
             rest = after;
         }
     }
 
     /// Evaluates the first comparison, and returns its result with the remaining words; `None` if it is ambiguous.
-    fn primary<'w>(&self, words: &'w [Text]) -> Option<(Truth, &'w [Text])> {
+    fn evaluate_first_comparison<'w>(&self, words: &'w [PartialText]) -> Option<(ConditionResult, &'w [PartialText])> {
         match words {
-            [first, rest @ ..] if first.known() == Some("!") => {
-                let (truth, after) = self.primary(rest)?;
+            [first, rest @ ..] if first.as_known_str() == Some("!") => {
+                let (truth, after) = self.evaluate_first_comparison(rest)?;
                 Some((truth.not(), after))
             }
-            [left, operator, right, after @ ..] if is_operand(left) => {
-                let binary = self.binary_of(operator)?;
-                let is_logical = matches!(binary, Binary::And | Binary::Or);
-                let truth = compare(left, binary, right);
+            [left, operator, right, after @ ..] if cannot_be_operator(left) => {
+                let binary = self.parse_binary_operator(operator)?;
+                let is_logical = matches!(binary, TestBinaryOperator::And | TestBinaryOperator::Or);
+                let truth = evaluate_binary_operator(left, binary, right);
                 // If an operand of an integer comparison may not be a number, the result of the whole expression is
                 // unknown.
-                let is_sound = !matches!((binary, truth), (Binary::Number(_), Truth::Error | Truth::Unknown));
-                (!is_logical && is_operand(right) && is_sound).then_some((truth, after))
+                let is_sound = !matches!(
+                    (binary, truth),
+                    (TestBinaryOperator::Number(_), ConditionResult::Error | ConditionResult::Unknown)
+                );
+                (!is_logical && cannot_be_operator(right) && is_sound).then_some((truth, after))
             }
-            [operator, operand, after @ ..] if is_operand(operand) => {
-                Some((unary(operator.known()?, operand, self.files)?, after))
+            [operator, operand, after @ ..] if cannot_be_operator(operand) => {
+                Some((evaluate_unary_operator(operator.as_known_str()?, operand, self.files)?, after))
             }
             _ => None,
         }
@@ -248,59 +274,59 @@ impl Test<'_> {
 }
 
 /// Evaluates a binary operator of `test`.
-fn compare(left: &Text, binary: Binary, right: &Text) -> Truth {
+fn evaluate_binary_operator(left: &PartialText, binary: TestBinaryOperator, right: &PartialText) -> ConditionResult {
     match binary {
-        Binary::Equal => equal(left, right),
-        Binary::Differs => equal(left, right).not(),
-        Binary::And => filled(left).and(filled(right)),
-        Binary::Or => filled(left).or(filled(right)),
-        Binary::Other => Truth::Unknown,
-        Binary::Number(order) => match (parse_integer(left), parse_integer(right)) {
-            (Integer::Bad, _) | (_, Integer::Bad) => Truth::Error,
-            (Integer::Is(left), Integer::Is(right)) => order.holds(left, right).into(),
-            _ => Truth::Unknown,
+        TestBinaryOperator::Equal => evaluate_string_equality(left, right),
+        TestBinaryOperator::Differs => evaluate_string_equality(left, right).not(),
+        TestBinaryOperator::And => evaluate_non_empty(left).and(evaluate_non_empty(right)),
+        TestBinaryOperator::Or => evaluate_non_empty(left).or(evaluate_non_empty(right)),
+        TestBinaryOperator::Other => ConditionResult::Unknown,
+        TestBinaryOperator::Number(order) => match (parse_integer(left), parse_integer(right)) {
+            (ParsedInteger::Invalid, _) | (_, ParsedInteger::Invalid) => ConditionResult::Error,
+            (ParsedInteger::Valid(left), ParsedInteger::Valid(right)) => order.compare(left, right).into(),
+            _ => ConditionResult::Unknown,
         },
     }
 }
 
 /// Returns true if `word` cannot be an operator of `test`, and so is an operand in any position.
-fn is_operand(word: &Text) -> bool {
-    match word.known() {
-        Some(known) => is_plain(known),
+fn cannot_be_operator(word: &PartialText) -> bool {
+    match word.as_known_str() {
+        Some(known) => is_neither_operator_nor_option(known),
         None => {
             !word.may_begin_with('-')
-                && !["!", "(", ")", "=", "==", "!=", "=~", "<", ">"].iter().any(|operator| word.may_be(operator))
+                && !["!", "(", ")", "=", "==", "!=", "=~", "<", ">"].iter().any(|operator| word.may_equal(operator))
         }
     }
 }
 
-fn is_plain(word: &str) -> bool {
+fn is_neither_operator_nor_option(word: &str) -> bool {
     let is_operator = matches!(word, "!" | "(" | ")" | "=" | "==" | "!=" | "<" | ">" | "=~");
     let is_option =
         word.strip_prefix('-').is_some_and(|rest| rest.starts_with(|character: char| character.is_ascii_alphabetic()));
     !is_operator && !is_option
 }
 
-enum Integer {
-    Is(i64),
-    Bad,
+enum ParsedInteger {
+    Valid(i64),
+    Invalid,
     Unknown,
 }
 
-fn parse_integer(text: &Text) -> Integer {
-    let Some(known) = text.known() else {
+fn parse_integer(text: &PartialText) -> ParsedInteger {
+    let Some(known) = text.as_known_str() else {
         let is_bad = text.pieces().len() > 1
-            && text.known_start().starts_with(|character: char| character.is_ascii_alphabetic());
-        return if is_bad { Integer::Bad } else { Integer::Unknown };
+            && text.known_prefix().starts_with(|character: char| character.is_ascii_alphabetic());
+        return if is_bad { ParsedInteger::Invalid } else { ParsedInteger::Unknown };
     };
     let digits = known.strip_prefix(['-', '+']).unwrap_or(known);
     if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        return known.parse().map_or(Integer::Unknown, Integer::Is);
+        return known.parse().map_or(ParsedInteger::Unknown, ParsedInteger::Valid);
     }
     if known.contains(|character: char| character.is_whitespace() || !character.is_ascii()) {
-        Integer::Unknown
+        ParsedInteger::Unknown
     } else {
-        Integer::Bad
+        ParsedInteger::Invalid
     }
 }
 
@@ -308,7 +334,7 @@ fn parse_integer(text: &Text) -> Integer {
 pub(super) mod tests {
     use super::*;
     use crate::needs::Needs;
-    use crate::shell::text::{Shape, Unknown};
+    use crate::shell::text::{TextShape, UnknownPiece};
 
     /// A fake file system in which `/there` is the only file and is not empty. Every check of `/unknown` is unknown.
     pub(in crate::shell::tools) struct Files;
@@ -323,7 +349,7 @@ pub(super) mod tests {
         fn is_folder(&self, path: &str) -> Option<bool> {
             self.exists(path).map(|_| false)
         }
-        fn is_filled(&self, path: &str) -> Option<bool> {
+        fn is_non_empty_file(&self, path: &str) -> Option<bool> {
             self.exists(path)
         }
         fn is_readable(&self, path: &str) -> Option<bool> {
@@ -335,18 +361,18 @@ pub(super) mod tests {
         fn is_executable(&self, path: &str) -> Option<bool> {
             self.is_folder(path)
         }
-        fn is_link(&self, path: &str) -> Option<bool> {
+        fn is_symlink(&self, path: &str) -> Option<bool> {
             self.is_folder(path)
         }
     }
 
     #[track_caller]
-    fn assert_evaluates(words: &[&str], expected: Truth) {
-        let words: Vec<Text> = words
+    fn assert_evaluates(words: &[&str], expected: ConditionResult) {
+        let words: Vec<PartialText> = words
             .iter()
             .map(|word| match *word {
-                "<Word>" => Unknown::new(Shape::Word, Needs::Budget).into(),
-                "<Line>" => Unknown::new(Shape::Line, Needs::Budget).into(),
+                "<Word>" => UnknownPiece::new(TextShape::Word, Needs::Budget).into(),
+                "<Line>" => UnknownPiece::new(TextShape::Line, Needs::Budget).into(),
                 word => word.into(),
             })
             .collect();
@@ -355,48 +381,48 @@ pub(super) mod tests {
 
     #[test]
     fn interprets_arguments_by_their_number() {
-        assert_evaluates(&[], Truth::False);
-        assert_evaluates(&["-f"], Truth::True);
-        assert_evaluates(&["!", ""], Truth::True);
-        assert_evaluates(&["-f", "/there"], Truth::True);
-        assert_evaluates(&["!", "-f", "/there"], Truth::False);
-        assert_evaluates(&["!", "=", "!"], Truth::True);
-        assert_evaluates(&["(", "", ")"], Truth::False);
-        assert_evaluates(&["!", "a", "=", "b"], Truth::True);
-        assert_evaluates(&["a", "b"], Truth::Error);
-        assert_evaluates(&["a", "b", "c"], Truth::Error);
-        assert_evaluates(&["a", "=", "a", "-a", "b", "=", "c"], Truth::False);
-        assert_evaluates(&["a", "=", "a", "-o", "b", "=", "c", "-a", "-z", "x"], Truth::True);
-        assert_evaluates(&["-z", "", "-a", "!", "-e", "/there"], Truth::False);
+        assert_evaluates(&[], ConditionResult::False);
+        assert_evaluates(&["-f"], ConditionResult::True);
+        assert_evaluates(&["!", ""], ConditionResult::True);
+        assert_evaluates(&["-f", "/there"], ConditionResult::True);
+        assert_evaluates(&["!", "-f", "/there"], ConditionResult::False);
+        assert_evaluates(&["!", "=", "!"], ConditionResult::True);
+        assert_evaluates(&["(", "", ")"], ConditionResult::False);
+        assert_evaluates(&["!", "a", "=", "b"], ConditionResult::True);
+        assert_evaluates(&["a", "b"], ConditionResult::Error);
+        assert_evaluates(&["a", "b", "c"], ConditionResult::Error);
+        assert_evaluates(&["a", "=", "a", "-a", "b", "=", "c"], ConditionResult::False);
+        assert_evaluates(&["a", "=", "a", "-o", "b", "=", "c", "-a", "-z", "x"], ConditionResult::True);
+        assert_evaluates(&["-z", "", "-a", "!", "-e", "/there"], ConditionResult::False);
     }
 
     #[test]
     fn requires_the_closing_bracket() {
-        let test = |words: &[Text]| evaluate_test("[", words, Dialect::Posix, &Files);
-        assert_eq!(test(&["a".into(), "]".into()]), Truth::True);
-        assert_eq!(test(&["a".into()]), Truth::Error);
-        assert_eq!(test(&[Text::any(Needs::Budget)]), Truth::Unknown);
+        let test = |words: &[PartialText]| evaluate_test("[", words, Dialect::Posix, &Files);
+        assert_eq!(test(&["a".into(), "]".into()]), ConditionResult::True);
+        assert_eq!(test(&["a".into()]), ConditionResult::Error);
+        assert_eq!(test(&[PartialText::fully_unknown(Needs::Budget)]), ConditionResult::Unknown);
     }
 
     #[test]
     fn compares_numbers() {
-        assert_evaluates(&["5", "-gt", "3"], Truth::True);
-        assert_evaluates(&["-5", "-lt", "+3"], Truth::True);
-        assert_evaluates(&["", "-eq", "0"], Truth::Error);
-        assert_evaluates(&["<Word>", "-eq", "0"], Truth::Unknown);
+        assert_evaluates(&["5", "-gt", "3"], ConditionResult::True);
+        assert_evaluates(&["-5", "-lt", "+3"], ConditionResult::True);
+        assert_evaluates(&["", "-eq", "0"], ConditionResult::Error);
+        assert_evaluates(&["<Word>", "-eq", "0"], ConditionResult::Unknown);
     }
 
     #[test]
     fn gives_a_known_result_if_unknown_text_cannot_change_it() {
-        assert_evaluates(&["-n", "<Word>"], Truth::True);
-        assert_evaluates(&["-z", "<Word>"], Truth::False);
-        assert_evaluates(&["-z", "<Line>"], Truth::Unknown);
-        assert_evaluates(&["<Word>", "=", "a b"], Truth::False);
-        assert_evaluates(&["<Word>", "!=", ""], Truth::True);
-        assert_evaluates(&["<Word>", "=", "a"], Truth::Unknown);
-        assert_evaluates(&["<Word>", "=", "", "-o", "a", "=", "a"], Truth::True);
-        assert_evaluates(&["<Line>", "=", "", "-o", "a", "=", "a"], Truth::Unknown);
-        assert_evaluates(&["-f", "/unknown"], Truth::Unknown);
-        assert_evaluates(&["-f", "<Line>"], Truth::Unknown);
+        assert_evaluates(&["-n", "<Word>"], ConditionResult::True);
+        assert_evaluates(&["-z", "<Word>"], ConditionResult::False);
+        assert_evaluates(&["-z", "<Line>"], ConditionResult::Unknown);
+        assert_evaluates(&["<Word>", "=", "a b"], ConditionResult::False);
+        assert_evaluates(&["<Word>", "!=", ""], ConditionResult::True);
+        assert_evaluates(&["<Word>", "=", "a"], ConditionResult::Unknown);
+        assert_evaluates(&["<Word>", "=", "", "-o", "a", "=", "a"], ConditionResult::True);
+        assert_evaluates(&["<Line>", "=", "", "-o", "a", "=", "a"], ConditionResult::Unknown);
+        assert_evaluates(&["-f", "/unknown"], ConditionResult::Unknown);
+        assert_evaluates(&["-f", "<Line>"], ConditionResult::Unknown);
     }
 }

@@ -2,7 +2,7 @@
 
 /// The result of a shell condition such as `test` or `[[`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Truth {
+pub(crate) enum ConditionResult {
     /// The condition is true, and the exit status is 0.
     True,
     /// The condition is false, and the exit status is 1. For `[[`, the status may be any value except 0.
@@ -12,21 +12,21 @@ pub(crate) enum Truth {
     Unknown,
 }
 
-impl From<bool> for Truth {
+impl From<bool> for ConditionResult {
     fn from(is_true: bool) -> Self {
         if is_true { Self::True } else { Self::False }
     }
 }
 
-impl From<Option<bool>> for Truth {
+impl From<Option<bool>> for ConditionResult {
     fn from(is_true: Option<bool>) -> Self {
         is_true.map_or(Self::Unknown, Self::from)
     }
 }
 
-impl Truth {
+impl ConditionResult {
     /// Returns `Some(true)` if the exit status is 0; `None` if the status is unknown.
-    pub(crate) fn status(self) -> Option<bool> {
+    pub(crate) fn is_success(self) -> Option<bool> {
         match self {
             Self::True => Some(true),
             Self::False | Self::Error => Some(false),

@@ -8,7 +8,7 @@ use super::places::ConfigPlaces;
 use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::{self, Loaded, Origin, Server};
-use crate::shell::{After, SEVERAL_SERVERS};
+use crate::shell::{AfterServerStart, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, StartCommand};
 
@@ -23,7 +23,7 @@ pub(crate) struct ExecutionPathConfig {
     /// The missing input for the first configuration file that could not be read.
     first_unreadable_file: Option<Needs>,
     /// The behaviour of the start script after it has started the server.
-    pub(crate) after: After,
+    pub(crate) after: AfterServerStart,
     /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_config_generated: bool,
     /// True if the server's first arguments come from the image rather than the manifest.
@@ -93,18 +93,18 @@ impl ExecutionPathConfig {
 
     /// Returns true if the server is the container's main process, with no shell remaining as its parent.
     pub(crate) fn is_server_main_process(&self) -> bool {
-        self.after == After::Nothing
+        self.after == AfterServerStart::ShellReplaced
     }
 
     /// Returns true if a script runs the server in the foreground and exits with it.
     pub(crate) fn runs_server_in_script_foreground(&self) -> bool {
-        self.after == After::Ends
+        self.after == AfterServerStart::ExitsWithServer
     }
 
     /// Returns true if the container exits on this path, unless its Redis release is newer than Plimsoll's directive
     /// tables.
     pub(crate) fn needs_newer_release(&self) -> bool {
-        self.needs_newer_release && self.after != After::GoesOn && self.missing_input.is_none()
+        self.needs_newer_release && self.after != AfterServerStart::ContinuesAfterExit && self.missing_input.is_none()
     }
 
     /// Returns true if the container exits on this path because of the unknown directive `name`, unless its release
@@ -116,7 +116,7 @@ impl ExecutionPathConfig {
         has_line
             && is_server
             && self.is_from_known_publisher
-            && self.after != After::GoesOn
+            && self.after != AfterServerStart::ContinuesAfterExit
             && self.missing_input.is_none()
     }
 
@@ -136,9 +136,9 @@ impl ExecutionPathConfig {
 /// Returns the missing input for a value that differs between execution paths, such as which branch of the script runs.
 pub(crate) fn missing_input_to_choose_path(path_configs: &[ExecutionPathConfig]) -> Needs {
     let is_followed_by = |after| path_configs.iter().any(|path_config| path_config.after == after);
-    if is_followed_by(After::IsBeside) {
+    if is_followed_by(AfterServerStart::RunsConcurrently) {
         SEVERAL_SERVERS
-    } else if is_followed_by(After::GoesOn) {
+    } else if is_followed_by(AfterServerStart::ContinuesAfterExit) {
         Needs::answer("which server runs: the start script starts another one when the first ends")
     } else {
         Needs::branch("runs")

@@ -7,7 +7,7 @@ use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
 use crate::redis::{self, Loaded};
-use crate::shell::After;
+use crate::shell::AfterServerStart;
 use crate::workload::assumption::ModelAssumption;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flags::takes_directives_through_script;
@@ -156,7 +156,8 @@ fn find_persistence_common_to_all_paths(
 fn missing_input_if_config_is_rejected(problems: &[ConfigProblem]) -> Option<Needs> {
     let is_refused = problems.iter().any(|problem| problem.certain);
     is_refused.then(|| {
-        Needs::thing("a configuration that redis-server accepts").because("redis-server rejects the configuration")
+        Needs::thing("a configuration that redis-server accepts")
+            .with_reason_clause("redis-server rejects the configuration")
     })
 }
 
@@ -166,10 +167,9 @@ fn missing_input_if_config_file_is_absent(start: &Startup, path_configs: &[Execu
         path_configs.iter().find(|path_config| path_config.loaded.problems.iter().any(is_missing_config_file_error))?;
     let path = path_config.loaded.files.first()?;
     Some(
-        start
-            .mounts
-            .describe_missing_config_map_key(path)
-            .unwrap_or_else(|| Needs::thing("{}, which is not there").because("{} does not exist").with(path)),
+        start.mounts.describe_missing_config_map_key(path).unwrap_or_else(|| {
+            Needs::thing("{}, which is not there").with_reason_clause("{} does not exist").with(path)
+        }),
     )
 }
 
@@ -233,7 +233,7 @@ fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<Co
 
 fn certainly_fails_to_start(path_config: &ExecutionPathConfig) -> bool {
     let is_certain = path_config.loaded.problems.iter().any(|problem| problem.certain);
-    is_certain && path_config.after != After::GoesOn && path_config.missing_input.is_none()
+    is_certain && path_config.after != AfterServerStart::ContinuesAfterExit && path_config.missing_input.is_none()
 }
 
 /// Returns true if the problem stops the server at startup, by a rejected configuration or a crash.

@@ -12,7 +12,7 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
 use crate::kubernetes::{Inventory, Seen, json, text_at};
-use crate::shell::{Known, Shape, Text};
+use crate::shell::{KnownCommand, PartialText, TextShape};
 use crate::workload::image::{image_name, parse_tag_version_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -127,7 +127,7 @@ impl FlavourFacts for Bitnami {
         is_bitnami_container(container) && STARTUP_ONLY_FOLDERS.iter().any(|folder| path.starts_with(folder))
     }
 
-    fn find_value_shape_of_variable(&self, container: &Value, name: &str) -> Option<Shape> {
+    fn find_value_shape_of_variable(&self, container: &Value, name: &str) -> Option<TextShape> {
         if !is_bitnami_container(container) {
             return None;
         }
@@ -138,13 +138,13 @@ impl FlavourFacts for Bitnami {
             | "REDIS_MASTER_HOST"
             | "REDIS_MASTER_PORT_NUMBER"
             | "VALKEY_PRIMARY_HOST"
-            | "VALKEY_PRIMARY_PORT_NUMBER" => Some(Shape::Word),
-            _ if name.ends_with("PASSWORD") => Some(Shape::Field),
+            | "VALKEY_PRIMARY_PORT_NUMBER" => Some(TextShape::Word),
+            _ if name.ends_with("PASSWORD") => Some(TextShape::Field),
             _ => None,
         }
     }
 
-    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
+    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
         bitnami_start::find_effect_of_root_script_symlink(container, name)
             .or_else(|| bitnami_library::find_effect_of_command(is_bitnami_container(container), name, arguments))
     }

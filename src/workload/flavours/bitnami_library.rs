@@ -5,14 +5,18 @@
 //! alike in the images of Redis 6.2 to 8.2 and Valkey 7.2 to 9.0.
 
 use crate::needs::Needs;
-use crate::shell::{Known, Shape, Text, Unknown, base_name};
+use crate::shell::{KnownCommand, PartialText, TextShape, UnknownPiece, base_name};
 
 /// The folder that contains the scripts in Bitnami's images.
 const SCRIPTS_FOLDER: &str = "/opt/bitnami/scripts/";
 
 /// Returns the effect of one of Bitnami's scripts or shell functions. The functions have generic names, so they are
 /// recognised only in Bitnami's images.
-pub(super) fn find_effect_of_command(is_bitnami_image: bool, command_name: &str, arguments: &[Text]) -> Option<Known> {
+pub(super) fn find_effect_of_command(
+    is_bitnami_image: bool,
+    command_name: &str,
+    arguments: &[PartialText],
+) -> Option<KnownCommand> {
     if let Some(path) = command_name.strip_prefix(SCRIPTS_FOLDER) {
         return find_effect_of_script(path);
     }
@@ -22,9 +26,11 @@ pub(super) fn find_effect_of_command(is_bitnami_image: bool, command_name: &str,
     match command_name {
         // These helper functions print only to standard error.
         "info" | "warn" | "debug" | "error" | "log" | "stderr_print" | "debug_execute" | "ensure_dir_exists" => {
-            Some(Known::Nothing)
+            Some(KnownCommand::HasNoEffect)
         }
-        "is_boolean_yes" => Some(Known::Answers(arguments.first().and_then(Text::known).map(is_truthy_value))),
+        "is_boolean_yes" => Some(KnownCommand::ReturnsStatus(
+            arguments.first().and_then(PartialText::as_known_str).map(is_truthy_value),
+        )),
         "is_yes_no_value"
         | "is_true_false_value"
         | "is_empty_value"
@@ -34,28 +40,29 @@ pub(super) fn find_effect_of_command(is_bitnami_image: bool, command_name: &str,
         | "is_mounted_dir_empty"
         | "is_dir_empty"
         | "am_i_root"
-        | "is_file_writable" => Some(Known::Answers(None)),
+        | "is_file_writable" => Some(KnownCommand::ReturnsStatus(None)),
         // `retry_while` repeats a command until it succeeds.
-        "retry_while" => Some(Known::Evaluates(1)),
+        "retry_while" => Some(KnownCommand::EvaluatesArgument(1)),
         // The charts' start scripts define these functions, which print a node's port and the hash of its name.
-        "get_port" | "host_id" => Some(Known::Prints(unknown_one_word_output(command_name))),
-        "replace_in_file" => Some(Known::ReplacesInFile),
+        "get_port" | "host_id" => Some(KnownCommand::Prints(unknown_one_word_output(command_name))),
+        "replace_in_file" => Some(KnownCommand::ReplacesInFile),
         _ => None,
     }
 }
 
-fn find_effect_of_script(path: &str) -> Option<Known> {
+fn find_effect_of_script(path: &str) -> Option<KnownCommand> {
     match base_name(path) {
         // Sourcing a `lib*` script only defines functions.
-        library if !path.contains('/') && library.starts_with("lib") => Some(Known::Nothing),
-        "entrypoint.sh" => Some(Known::Runs(1)),
-        "run.sh" => Some(Known::StartsServer),
+        library if !path.contains('/') && library.starts_with("lib") => Some(KnownCommand::HasNoEffect),
+        "entrypoint.sh" => Some(KnownCommand::RunsArguments(1)),
+        "run.sh" => Some(KnownCommand::StartsServer),
         _ => None,
     }
 }
 
-fn unknown_one_word_output(function_name: &str) -> Text {
-    let mut line = Text::from(Unknown::new(Shape::Word, Needs::answer("what {} prints").with(function_name)));
+fn unknown_one_word_output(function_name: &str) -> PartialText {
+    let mut line =
+        PartialText::from(UnknownPiece::new(TextShape::Word, Needs::answer("what {} prints").with(function_name)));
     line.push_str("\n");
     line
 }

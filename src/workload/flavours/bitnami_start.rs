@@ -10,7 +10,7 @@ use super::bitnami_library::is_truthy_value;
 use super::variable::read_variable_within_budget;
 use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{AtPath, Known, Text, base_name};
+use crate::shell::{KnownCommand, PartialText, PathEntry, base_name};
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
@@ -59,7 +59,7 @@ pub(super) fn parse_product_from_start_script_path(path: &str) -> Option<&str> {
 
 /// Returns the effect of running `/run.sh` or `/entrypoint.sh`. Old images had the scripts at these paths, and later
 /// images keep symbolic links.
-pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) -> Option<Known> {
+pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) -> Option<KnownCommand> {
     if !matches!(path, START_SCRIPT | "/entrypoint.sh")
         || !is_bitnami_container(container)
         || has_mount_below(container, path)
@@ -72,7 +72,7 @@ pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) 
         "valkey" => "/opt/bitnami/scripts/valkey/run.sh",
         _ => return None,
     };
-    Some(if path == START_SCRIPT { Known::RunsServer(script) } else { Known::Runs(1) })
+    Some(if path == START_SCRIPT { KnownCommand::RunsServer(script) } else { KnownCommand::RunsArguments(1) })
 }
 
 pub(super) fn runs_bitnami_start_script(process: &ContainerProcess) -> bool {
@@ -139,7 +139,7 @@ impl<'v> ProductVariables<'v> {
 
     /// Returns the non-empty value of the variable `<PRODUCT>_<name>`. The value may come from a file that
     /// `<PRODUCT>_<name>_FILE` names.
-    fn get_non_empty_value(&self, name: &str) -> Option<Text> {
+    fn get_non_empty_value(&self, name: &str) -> Option<PartialText> {
         let name = format!("{}_{name}", self.product.to_ascii_uppercase());
         let value = read_variable_within_budget(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
         (!value.is_empty()).then_some(value)
@@ -155,14 +155,14 @@ impl<'v> ProductVariables<'v> {
         }
         let Some(policy) = self.get_non_empty_value("RDB_POLICY") else {
             let is_disabled = self.get_non_empty_value("RDB_POLICY_DISABLED");
-            match is_disabled.as_ref().map(|value| (value, value.known())) {
+            match is_disabled.as_ref().map(|value| (value, value.as_known_str())) {
                 Some((_, Some(value))) if is_truthy_value(value) => add("--save", ""),
                 Some((value, None)) => add("--save", &format_with_placeholders(value)),
                 Some((_, Some(_))) | None => {}
             }
             return words;
         };
-        let Some(policy) = policy.known() else {
+        let Some(policy) = policy.as_known_str() else {
             add("--save", &format_with_placeholders(&policy));
             return words;
         };
@@ -179,7 +179,7 @@ impl<'v> ProductVariables<'v> {
         let named = self.get_non_empty_value("OVERRIDES_FILE").map(|path| format_with_placeholders(&path));
         let is_there = match &named {
             // If a variable names the file and the path can't be inspected, the file may exist.
-            Some(path) => !matches!(self.files.look_up_path(path), AtPath::Missing | AtPath::Folder),
+            Some(path) => !matches!(self.files.look_up_path(path), PathEntry::Missing | PathEntry::Folder),
             None => self.files.has_file(&self.default_overrides_file_path()),
         };
         let path = named.unwrap_or_else(|| self.default_overrides_file_path());

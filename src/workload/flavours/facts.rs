@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::variable::FlagsVariable;
-use crate::shell::{Known, Shape, Text};
+use crate::shell::{KnownCommand, PartialText, TextShape};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
@@ -95,12 +95,17 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns the form that the value of a variable in the image's scripts is known to have, such as a single word.
-    fn find_value_shape_of_variable(&self, _container: &Value, _name: &str) -> Option<Shape> {
+    fn find_value_shape_of_variable(&self, _container: &Value, _name: &str) -> Option<TextShape> {
         None
     }
 
     /// Returns the effect of a program or shell function that the image provides.
-    fn find_effect_of_command(&self, _container: &Value, _name: &str, _arguments: &[Text]) -> Option<Known> {
+    fn find_effect_of_command(
+        &self,
+        _container: &Value,
+        _name: &str,
+        _arguments: &[PartialText],
+    ) -> Option<KnownCommand> {
         None
     }
 

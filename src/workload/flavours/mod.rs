@@ -54,7 +54,7 @@ use super::start::way::FilesAtStart;
 use super::topology::Topology;
 use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{Known, Shape, Text};
+use crate::shell::{KnownCommand, PartialText, TextShape};
 
 /// All flavours, in the order in which they are tried. The last flavour matches every container.
 const FLAVOURS: [&dyn FlavourFacts; 6] = [
@@ -225,11 +225,19 @@ impl ImageKnowledge for AllFlavours {
         FLAVOURS.iter().any(|flavour| flavour.image_lacks_variable(image, name))
     }
 
-    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> Shape {
-        FLAVOURS.iter().find_map(|flavour| flavour.find_value_shape_of_variable(container, name)).unwrap_or(Shape::Any)
+    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape {
+        FLAVOURS
+            .iter()
+            .find_map(|flavour| flavour.find_value_shape_of_variable(container, name))
+            .unwrap_or(TextShape::Any)
     }
 
-    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
+    fn effect_of_image_command(
+        &self,
+        container: &Value,
+        name: &str,
+        arguments: &[PartialText],
+    ) -> Option<KnownCommand> {
         FLAVOURS.iter().find_map(|flavour| flavour.find_effect_of_command(container, name, arguments))
     }
 }

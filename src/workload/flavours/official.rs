@@ -9,7 +9,7 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{Known, Text, base_name};
+use crate::shell::{KnownCommand, PartialText, base_name};
 use crate::workload::image::{image_name, parse_tag_version_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -118,26 +118,27 @@ impl FlavourFacts for Official {
 
     /// The official entrypoint passes options and `.conf` files to the server, and runs any other arguments as a
     /// command.
-    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
+    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
         let image = text_at(container, "/image");
         if let ("which", [program]) = (name, arguments)
-            && program.known().is_some_and(|program| program == format!("{}-server", image_name(image)))
+            && program.as_known_str().is_some_and(|program| program == format!("{}-server", image_name(image)))
             && is_official_redis_or_valkey_image(image)
         {
-            return Some(Known::Prints(format!("/usr/local/bin/{}-server\n", image_name(image)).into()));
+            return Some(KnownCommand::Prints(format!("/usr/local/bin/{}-server\n", image_name(image)).into()));
         }
         if !is_entrypoint_script(name) {
             return None;
         }
         let is_for_server = arguments.first().is_some_and(|first| {
-            first.known_start().starts_with('-') || first.known().is_some_and(|word| word.ends_with(".conf"))
+            first.known_prefix().starts_with('-') || first.as_known_str().is_some_and(|word| word.ends_with(".conf"))
         });
-        let known = if is_for_server { Known::RunsServer("redis-server") } else { Known::Runs(1) };
+        let known =
+            if is_for_server { KnownCommand::RunsServer("redis-server") } else { KnownCommand::RunsArguments(1) };
         if !image_reads_valkey_extra_flags(image) {
             return Some(known);
         }
         let script = if is_for_server { SERVER_WITH_FLAGS } else { COMMAND_WITH_FLAGS };
-        Some(Known::RunsScript(script, Box::new(known)))
+        Some(KnownCommand::RunsScript(script, Box::new(known)))
     }
 
     fn entrypoint_passes_options_to_server(&self, image: &str) -> bool {

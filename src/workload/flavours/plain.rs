@@ -7,7 +7,7 @@ use super::variable::FlagsVariable;
 use super::{harbor, sclorg, stack};
 use crate::kubernetes::text_at;
 use crate::redis::is_official_image;
-use crate::shell::{Known, Text, base_name};
+use crate::shell::{KnownCommand, PartialText, base_name};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -102,9 +102,14 @@ impl FlavourFacts for Plain {
         (path == harbor::CONFIG_FILE && harbor::is_harbor_image(image)).then_some(harbor::DIRECTIVES)
     }
 
-    fn find_effect_of_command(&self, container: &Value, name: &str, _arguments: &[Text]) -> Option<Known> {
+    fn find_effect_of_command(
+        &self,
+        container: &Value,
+        name: &str,
+        _arguments: &[PartialText],
+    ) -> Option<KnownCommand> {
         if base_name(name) == stack::WRAPPER {
-            return stack::is_redis_stack_image(text_at(container, "/image")).then_some(Known::StartsServer);
+            return stack::is_redis_stack_image(text_at(container, "/image")).then_some(KnownCommand::StartsServer);
         }
         sclorg::find_effect_of_command(text_at(container, "/image"), name)
     }

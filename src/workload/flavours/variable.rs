@@ -1,7 +1,7 @@
 //! Reads environment variables as an image's scripts do, including values that come from a file.
 
 use crate::needs::Needs;
-use crate::shell::{AtPath, Piece, Shape, Text, World};
+use crate::shell::{ContainerAtStartup, PartialText, PathEntry, TextPiece, TextShape};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 
@@ -37,12 +37,12 @@ pub(super) fn read_variable_within_budget(
     files: &FilesAtStart,
     name: &str,
     file_variable: Option<&str>,
-) -> Option<Text> {
+) -> Option<PartialText> {
     /// The worst-case memory per byte of a value after it is split into words, which occurs with one-letter words.
     const SPLIT: usize = 64;
     let value = read_value_from_file_or_env(start, files, name, file_variable)?;
-    let meter = files.world.meter();
-    Some(if meter.lend(SPLIT * value.size()) { value } else { Text::any(Needs::Budget) })
+    let meter = files.world.budget_meter();
+    Some(if meter.lend(SPLIT * value.size_in_bytes()) { value } else { PartialText::fully_unknown(Needs::Budget) })
 }
 
 fn read_value_from_file_or_env(
@@ -50,42 +50,44 @@ fn read_value_from_file_or_env(
     files: &FilesAtStart,
     name: &str,
     file_variable: Option<&str>,
-) -> Option<Text> {
+) -> Option<PartialText> {
     let environment = &start.environment;
     // Assume that an unreadable Secret sets only passwords, and not the variable that names a file of options.
     let Some(file_variable) = file_variable.filter(|file_variable| environment.declares_variable(file_variable)) else {
         return environment.value_from_manifest(name);
     };
     let Some(path) = environment.get_known_value(file_variable) else {
-        return Some(Text::any(Needs::variable(file_variable)));
+        return Some(PartialText::fully_unknown(Needs::variable(file_variable)));
     };
     if path.is_empty() {
         return environment.value_from_manifest(name);
     }
     match files.look_up_path(path) {
-        AtPath::File(content) if !files.world.meter().lend(2 * content.size()) => Some(Text::any(Needs::Budget)),
-        AtPath::File(content) => Some(content.text_or_unknown(path).without_final_newlines()),
-        AtPath::Missing => environment.value_from_manifest(name),
-        AtPath::Folder => Some(Text::any(Needs::thing("the text of {}").with(path))),
-        AtPath::Unknown(needs) => Some(Text::any(needs)),
+        PathEntry::File(content) if !files.world.budget_meter().lend(2 * content.size_in_bytes()) => {
+            Some(PartialText::fully_unknown(Needs::Budget))
+        }
+        PathEntry::File(content) => Some(content.text_or_unknown(path).without_trailing_newlines()),
+        PathEntry::Missing => environment.value_from_manifest(name),
+        PathEntry::Folder => Some(PartialText::fully_unknown(Needs::thing("the text of {}").with(path))),
+        PathEntry::Unknown(needs) => Some(PartialText::fully_unknown(needs)),
     }
 }
 
 /// Splits a text into words as a shell does, up to the first unknown piece that could be an option or contain a blank.
 /// Returns the words, and the missing input for that piece.
-fn split_into_known_words(text: &Text, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
+fn split_into_known_words(text: &PartialText, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();
     for piece in text.pieces() {
         let known = match piece {
-            Piece::Known(known) => known,
-            Piece::Unknown(unknown) => {
+            TextPiece::Known(known) => known,
+            TextPiece::Unknown(unknown) => {
                 let is_value = words.last().is_some_and(|last| last.starts_with("--"));
                 let is_within = match unknown.shape {
-                    Shape::Word => true,
-                    Shape::Token => is_value || !word.is_empty(),
-                    Shape::Field => !word.is_empty(),
-                    Shape::Line | Shape::Ended | Shape::Any => false,
+                    TextShape::Word => true,
+                    TextShape::Token => is_value || !word.is_empty(),
+                    TextShape::Field => !word.is_empty(),
+                    TextShape::Line | TextShape::Ended | TextShape::Any => false,
                 };
                 if !is_within {
                     return (words, Some(unknown.needs.clone()));
@@ -112,11 +114,11 @@ fn split_into_known_words(text: &Text, first_line_only: bool) -> (Vec<String>, O
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::Unknown;
+    use crate::shell::UnknownPiece;
 
-    fn with_secret(shape: Shape, before: &str, behind: &str) -> Text {
-        let mut text = Text::from(before);
-        text.push(&Unknown::new(shape, Needs::variable("PW")).into());
+    fn with_secret(shape: TextShape, before: &str, behind: &str) -> PartialText {
+        let mut text = PartialText::from(before);
+        text.push_text(&UnknownPiece::new(shape, Needs::variable("PW")).into());
         text.push_str(behind);
         text
     }
@@ -143,9 +145,11 @@ mod tests {
 
     #[test]
     fn an_unknown_password_keeps_later_options_known() {
-        let text = with_secret(Shape::Token, "--requirepass ", " --maxmemory 1gb");
+        let text = with_secret(TextShape::Token, "--requirepass ", " --maxmemory 1gb");
         assert_eq!(split_into_known_words(&text, true).0, ["--requirepass", "${PW}", "--maxmemory", "1gb"]);
-        for (shape, before) in [(Shape::Any, "--requirepass "), (Shape::Field, "--requirepass "), (Shape::Token, "")] {
+        for (shape, before) in
+            [(TextShape::Any, "--requirepass "), (TextShape::Field, "--requirepass "), (TextShape::Token, "")]
+        {
             let (_, hidden) = split_into_known_words(&with_secret(shape, before, " --maxmemory 1gb"), true);
             assert_eq!(hidden, Some(Needs::variable("PW")), "{shape:?} behind {before:?}");
         }

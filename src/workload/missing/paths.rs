@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::image::{image_lacks_path, is_official_server_image};
 use crate::kubernetes::{DataKeys, array_at, text_at};
 use crate::redis::has_placeholder;
-use crate::shell::normalise;
+use crate::shell::normalise_path;
 use crate::workload::start::Startup;
 use crate::workload::start::pod_scripts::{find_scripts_called_by, read_command_and_args};
 use crate::workload::start::way::StartCommand;
@@ -33,7 +33,7 @@ pub(super) fn prove_path_absent(
     if !path.starts_with('/') || path.contains("..") || has_placeholder(path.as_bytes()) {
         return None;
     }
-    let path = normalise(path);
+    let path = normalise_path(path);
     let inside = format!("{path}/");
     // The container runtime creates the working directory and the parent folders of each mount.
     let mounts = array_at(startup.container, "/volumeMounts");
@@ -88,7 +88,8 @@ pub(super) fn may_startup_create_path(startup: &Startup, start_commands: &[Start
     let mut paths: Vec<&str> = path.match_indices('/').skip(1).filter_map(|(end, _)| path.get(..end)).collect();
     paths.push(path);
     start_commands.iter().any(|command| {
-        command.files.unknown_changes().is_some() || paths.iter().any(|path| !command.files.is_untouched(path, &world))
+        command.files.cause_of_unknown_changes().is_some()
+            || paths.iter().any(|path| !command.files.is_path_unchanged_by_scripts(path, &world))
     })
 }
 

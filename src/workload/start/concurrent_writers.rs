@@ -20,7 +20,7 @@ use super::way::ConcurrentWrite;
 use crate::budget::estimate_bytes;
 use crate::kubernetes::{array_at, iter_strings_at, scalar_to_string, text_at};
 use crate::needs::Needs;
-use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
+use crate::shell::{CommandEffects, ContainerCommand, PartialText, RunMode, base_name};
 use crate::workload::assumption::ModelAssumption;
 use crate::workload::image::image_name;
 
@@ -30,10 +30,10 @@ const MAX_VARIABLES: usize = 16;
 /// Records in `process` the files and settings that the `postStart` hook, probes or other containers may change.
 pub(super) fn apply_effects_of_hooks_and_sidecars(world: &ContainerContext, process: &mut ContainerProcess) {
     const HOOK: &str = "the postStart hook";
-    let Effects { touched, outcome } = simulate_post_start_hook(world);
+    let CommandEffects { touched, outcome } = simulate_post_start_hook(world);
     for command in &mut process.start_commands {
-        if touched.any {
-            command.files.forget_all(&Needs::answer("what the postStart hook writes"));
+        if touched.may_write_any {
+            command.files.mark_writable_files_unknown(&Needs::answer("what the postStart hook writes"));
         }
         command
             .concurrent_writes
@@ -43,7 +43,7 @@ pub(super) fn apply_effects_of_hooks_and_sidecars(world: &ContainerContext, proc
     process.runtime_config_changes = process
         .runtime_config_changes
         .take()
-        .or(outcome.changes)
+        .or(outcome.runtime_config_change)
         .or_else(|| find_config_change_by_probes_or_sidecars(world, is_sentinel));
     for other in list_concurrent_containers(world) {
         record_files_written_by_sidecar(other, world, process);
@@ -62,14 +62,14 @@ fn list_concurrent_containers<'a>(world: &ContainerContext<'_, 'a>) -> impl Iter
     all.filter(move |other| !std::ptr::eq(*other, own)).take_while(|_| meter.work(WORK_OF_LOOKUP))
 }
 
-fn simulate_post_start_hook(world: &ContainerContext) -> Effects {
+fn simulate_post_start_hook(world: &ContainerContext) -> CommandEffects {
     let command = array_at(world.mounts.container, "/lifecycle/postStart/exec/command");
     if command.is_empty() {
-        return Effects::default();
+        return CommandEffects::default();
     }
     // The kubelet does not expand `$(VAR)` in a hook's command.
-    let words: Vec<Text> = command.iter().map(|word| Text::from(scalar_to_string(word))).collect();
-    world.simulate_command(&Invocation::new(RunMode::Hook, words, world.directory))
+    let words: Vec<PartialText> = command.iter().map(|word| PartialText::from(scalar_to_string(word))).collect();
+    world.simulate_command(&ContainerCommand::new(RunMode::PostStartHook, words, world.directory))
 }
 
 /// Returns a missing input that names the probe or other container that may reconfigure the running server, if any.
@@ -121,7 +121,10 @@ fn may_sidecar_reconfigure_server(world: &ContainerContext, sidecar: &Value) -> 
     let environment = ContainerEnvironment::from_container(pod, sidecar);
     let mounts = ContainerMounts::from_manifest(pod, sidecar, &environment);
     match simulate_sidecar_once(world, &mounts, &environment) {
-        Some(effects) => effects.outcome.changes.is_some() || (has_redis_image && !effects.outcome.hidden.is_empty()),
+        Some(effects) => {
+            effects.outcome.runtime_config_change.is_some()
+                || (has_redis_image && !effects.outcome.unfollowed.is_empty())
+        }
         None => {
             command_or_scripts_contain(&command_words, &scripts, "maxmemory")
                 || !world.try_assume(ModelAssumption::NamedNowhere)
@@ -145,7 +148,7 @@ fn simulate_sidecar_once(
     world: &ContainerContext,
     mounts: &ContainerMounts,
     environment: &ContainerEnvironment,
-) -> Option<Rc<Effects>> {
+) -> Option<Rc<CommandEffects>> {
     let (pod, address) = (mounts.pod, std::ptr::from_ref(mounts.container));
     if let Some(effects) = pod.effects.borrow().get(&address) {
         return effects.clone();
@@ -161,7 +164,7 @@ fn simulate_sidecar_once(
     };
     let effects = pod.run_on_sidecar_budget(
         || {
-            Rc::new(sidecar.simulate_command(&Invocation::new(
+            Rc::new(sidecar.simulate_command(&ContainerCommand::new(
                 RunMode::Sidecar,
                 CommandLine::read_expanded(&sidecar).words,
                 directory,
@@ -225,7 +228,7 @@ fn record_files_written_by_sidecar(sidecar: &Value, world: &ContainerContext, pr
     let pod = world.mounts.pod;
     let mut shared: Vec<String> = Vec::new();
     for command in &process.start_commands {
-        shared.extend(command.files.written_in_volumes().map(str::to_owned));
+        shared.extend(command.files.list_written_volume_files().map(str::to_owned));
     }
     shared.retain(|file| mounts_volume_of_file(pod, sidecar, file));
     if shared.is_empty() {

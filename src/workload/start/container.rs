@@ -8,7 +8,10 @@ use super::images::ImageKnowledge;
 use crate::budget::Meter;
 use crate::kubernetes::{json_member, text_at};
 use crate::needs::Needs;
-use crate::shell::{AtPath, Content, Effects, Invocation, Known, Shape, Text, Unknown, World, base_name, normalise};
+use crate::shell::{
+    CommandEffects, ContainerAtStartup, ContainerCommand, FileContent, KnownCommand, PartialText, PathEntry, TextShape,
+    UnknownPiece, base_name, normalise_path,
+};
 use crate::workload::assumption::{ModelAssumption, is_credential_name};
 
 /// Folders that every image has.
@@ -75,11 +78,11 @@ pub(crate) struct ContainerContext<'s, 'a> {
 
 impl ContainerContext<'_, '_> {
     /// Simulates a command line in this container, using the script cache if there is one.
-    pub(super) fn simulate_command(&self, invocation: &Invocation) -> Effects {
+    pub(super) fn simulate_command(&self, invocation: &ContainerCommand) -> CommandEffects {
         let pod = self.mounts.pod;
         match pod.script_cache {
             Some(scripts) => scripts.simulate_or_reuse(pod.namespace, invocation, self),
-            None => invocation.run_in(self),
+            None => invocation.interpret(self),
         }
     }
 
@@ -94,7 +97,7 @@ impl ContainerContext<'_, '_> {
     }
 
     fn may_get_injected_files_or_variables(&self) -> bool {
-        self.meter().is_spent() || self.mounts.pod.has_injection_annotation()
+        self.budget_meter().is_spent() || self.mounts.pod.has_injection_annotation()
     }
 
     /// Returns true if `path` is a password file in a mounted Secret, and the password may be assumed to be one shell
@@ -116,79 +119,79 @@ impl ContainerContext<'_, '_> {
     }
 }
 
-impl World for ContainerContext<'_, '_> {
-    fn meter(&self) -> &Meter {
+impl ContainerAtStartup for ContainerContext<'_, '_> {
+    fn budget_meter(&self) -> &Meter {
         &self.mounts.pod.meter
     }
 
-    fn look_up_path(&self, path: &str) -> AtPath {
-        let path = normalise(path);
+    fn look_up_path(&self, path: &str) -> PathEntry {
+        let path = normalise_path(path);
         match self.mounts.look_up_path(&path) {
             MountLookup::File(source) => {
                 let text = match source.text {
                     Cow::Borrowed(text) => self.mounts.pod.to_cached_shell_text(text),
-                    Cow::Owned(text) if self.meter().keep(text.len()) => Text::from(text),
-                    Cow::Owned(_) => Text::any(Needs::Budget),
+                    Cow::Owned(text) if self.budget_meter().keep(text.len()) => PartialText::from(text),
+                    Cow::Owned(_) => PartialText::fully_unknown(Needs::Budget),
                 };
-                if self.meter().is_spent() {
-                    return AtPath::Unknown(Needs::Budget);
+                if self.budget_meter().is_spent() {
+                    return PathEntry::Unknown(Needs::Budget);
                 }
-                AtPath::File(Content::of_object(&path, text))
+                PathEntry::File(FileContent::from_mounted_file(&path, text))
             }
-            MountLookup::Missing => AtPath::Missing,
-            MountLookup::Folder => AtPath::Folder,
-            MountLookup::Unknown(_) if self.is_known_folder(&path) => AtPath::Folder,
+            MountLookup::Missing => PathEntry::Missing,
+            MountLookup::Folder => PathEntry::Folder,
+            MountLookup::Unknown(_) if self.is_known_folder(&path) => PathEntry::Folder,
             MountLookup::Unknown(needs) if HOST_NAME_FILES.contains(&&*path) => {
-                let mut line = Text::from(Unknown::new(Shape::Word, needs));
+                let mut line = PartialText::from(UnknownPiece::new(TextShape::Word, needs));
                 line.push_str("\n");
-                AtPath::File(Content::from(line))
+                PathEntry::File(FileContent::from(line))
             }
             MountLookup::Unknown(needs) if self.try_assume_file_is_password(&path) => {
-                AtPath::File(Content::from(Text::from(Unknown::new(Shape::Token, needs))))
+                PathEntry::File(FileContent::from(PartialText::from(UnknownPiece::new(TextShape::Token, needs))))
             }
             MountLookup::Unknown(_)
                 if self.mounts.is_untouched_by_init_containers(&path)
                     && self.images.is_in_initially_empty_folder(self.mounts.container, &path) =>
             {
-                AtPath::Missing
+                PathEntry::Missing
             }
-            MountLookup::Unknown(_) if self.is_init && self.mounts.is_in_empty_dir_volume(&path) => AtPath::Missing,
+            MountLookup::Unknown(_) if self.is_init && self.mounts.is_in_empty_dir_volume(&path) => PathEntry::Missing,
             MountLookup::Unknown(_)
                 if self.mounts.find_mount_containing(&path).is_none() && self.image_lacks_path(&path) =>
             {
-                AtPath::Missing
+                PathEntry::Missing
             }
             MountLookup::Unknown(_)
                 if self.ignores_files_of_earlier_starts && self.mounts.is_in_unshared_empty_dir(&path) =>
             {
-                AtPath::Missing
+                PathEntry::Missing
             }
-            MountLookup::Unknown(needs) => AtPath::Unknown(needs),
+            MountLookup::Unknown(needs) => PathEntry::Unknown(needs),
         }
     }
 
-    fn list(&self, folder: &str) -> Option<Vec<String>> {
+    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
         self.mounts.list_config_map_folder(folder)
     }
 
-    fn is_given(&self, path: &str) -> bool {
-        self.mounts.is_on_read_only_mount(&normalise(path))
+    fn is_in_read_only_mount(&self, path: &str) -> bool {
+        self.mounts.is_on_read_only_mount(&normalise_path(path))
     }
 
-    fn is_link(&self, path: &str) -> bool {
-        self.mounts.is_kubelet_symlink(&normalise(path))
+    fn is_mounted_symlink(&self, path: &str) -> bool {
+        self.mounts.is_kubelet_symlink(&normalise_path(path))
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
-        self.mounts.is_writable(&normalise(path), self.images)
+        self.mounts.is_writable(&normalise_path(path), self.images)
     }
 
     fn is_executable(&self, path: &str) -> bool {
-        self.mounts.is_executable(&normalise(path))
+        self.mounts.is_executable(&normalise_path(path))
     }
 
-    fn locate(&self, path: &str) -> String {
-        let path = normalise(path);
+    fn locate_in_pod(&self, path: &str) -> String {
+        let path = normalise_path(path);
         match self.mounts.find_mount_and_path_in_volume(&path) {
             Some((mount, inner)) if !self.mounts.mounts_api_object_volume(mount) => {
                 [text_at(mount, "/name"), ":", &inner].concat()
@@ -197,30 +200,30 @@ impl World for ContainerContext<'_, '_> {
         }
     }
 
-    fn look_at_location(&self, location: &str) -> AtPath {
+    fn look_up_pod_location(&self, location: &str) -> PathEntry {
         match location.split_once(':') {
             Some((volume, inner)) if !location.starts_with('/') => {
                 match self.mounts.container_path_of_volume_file(volume, inner) {
                     Some(path) => self.look_up_path(&path),
-                    None => AtPath::Unknown(Needs::thing("a file of volume {}").with(volume)),
+                    None => PathEntry::Unknown(Needs::thing("a file of volume {}").with(volume)),
                 }
             }
             _ => self.look_up_path(location),
         }
     }
 
-    fn variable(&self, name: &str) -> Text {
+    fn environment_variable(&self, name: &str) -> PartialText {
         self.environment.value_seen_by_scripts(name)
     }
 
-    fn lacks_variable(&self, name: &str) -> bool {
+    fn is_variable_certainly_unset(&self, name: &str) -> bool {
         !self.environment.may_declare_variable(name)
             && !may_be_set_outside_manifest(name)
             && !self.may_get_injected_files_or_variables()
             && self.images.lacks_variable(text_at(self.mounts.container, "/image"), name)
     }
 
-    fn assumes_unset(&self, name: &str) -> bool {
+    fn assumes_variable_is_unset(&self, name: &str) -> bool {
         !self.environment.may_declare_variable(name)
             && !may_be_set_outside_manifest(name)
             && !is_image_build_variable(name)
@@ -229,30 +232,30 @@ impl World for ContainerContext<'_, '_> {
             && self.try_assume(ModelAssumption::UndeclaredVariable)
     }
 
-    fn assumes_link_is_copy(&self) -> bool {
+    fn treats_symlink_as_copy(&self) -> bool {
         self.mounts.pod.assumptions.try_assume_symlink_is_copy()
     }
 
-    fn assumes_one_address(&self) -> bool {
+    fn assumes_client_reply_has_one_address(&self) -> bool {
         self.try_assume(ModelAssumption::Address)
     }
 
-    fn assumes_one_line(&self, line_start: &str) -> bool {
+    fn assumes_value_has_no_line_break(&self, line_start: &str) -> bool {
         find_single_line_assumption_for_directive(line_start).is_some_and(|assumption| self.try_assume(assumption))
     }
 
-    fn shape_of_variable(&self, name: &str) -> Shape {
+    fn shape_of_variable(&self, name: &str) -> TextShape {
         let shape = self.images.possible_characters_of_variable(self.mounts.container, name);
         // A variable that only the kubelet may set contains an address, a number or a name, and so no whitespace.
         let is_of_service = looks_like_service_variable(name) && !self.environment.may_declare_variable(name);
         let image = text_at(self.mounts.container, "/image");
         if is_of_service && !self.may_get_injected_files_or_variables() && self.images.lacks_variable(image, name) {
-            return shape.min(Shape::Field);
+            return shape.min(TextShape::Field);
         }
         shape
     }
 
-    fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known> {
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
         self.images.effect_of_image_command(self.mounts.container, name, arguments)
     }
 }

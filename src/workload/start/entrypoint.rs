@@ -12,7 +12,10 @@ use super::way::{FilesAtStart, StartCommand};
 use crate::budget::estimate_bytes;
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
 use crate::needs::Needs;
-use crate::shell::{ANY_FILE, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
+use crate::shell::{
+    ANY_FILE, ContainerAtStartup, ContainerCommand, CopyOnWrite, PartialText, RunMode, ScriptOutcome, ServerStart,
+    base_name, is_server_program_name,
+};
 use crate::workload::start::filesystem::{ContainerMounts, MountLookup};
 
 /// The work and memory charged to the budget for each argument, beyond its characters. It covers parsing the argument
@@ -88,7 +91,7 @@ impl ArgvPosition {
 
 /// A container's `command` followed by its `args`, with `$(VAR)` expanded as the kubelet does.
 pub(crate) struct CommandLine {
-    pub(crate) words: Vec<Text>,
+    pub(crate) words: Vec<PartialText>,
     /// The number of leading `words` that come from `command`.
     pub(crate) command_len: usize,
 }
@@ -101,10 +104,10 @@ impl CommandLine {
         let mut bytes = 0;
         for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
             let word = world.environment.expand_manifest_value(word);
-            if !world.meter().keep(COST_PER_ARGUMENT + word.size()) {
+            if !world.budget_meter().keep(COST_PER_ARGUMENT + word.size_in_bytes()) {
                 break; // The budget is spent, so the remaining arguments can't be used.
             }
-            bytes += word.size();
+            bytes += word.size_in_bytes();
             line.words.push(if bytes > MAX_TOTAL_BYTES { unknown_text_for_oversized_value() } else { word });
         }
         line
@@ -120,10 +123,10 @@ impl CommandLine {
         for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
             let Some(word) = word.as_str().filter(|word| word.len() <= MAX_BYTES && words.len() < MAX_WORDS) else {
                 // Two unknown words are added, because a single one would be taken for an option's value.
-                words.extend([Text::any(Needs::Budget), Text::any(Needs::Budget)]);
+                words.extend([PartialText::fully_unknown(Needs::Budget), PartialText::fully_unknown(Needs::Budget)]);
                 break;
             };
-            words.push(Text::from(word));
+            words.push(PartialText::from(word));
         }
         Self { words, command_len: command }
     }
@@ -137,7 +140,7 @@ impl CommandLine {
         match self.words.first() {
             None => true,
             Some(first) => {
-                first.known_start().starts_with('-') || first.known().is_none_or(|word| word.ends_with(".conf"))
+                first.known_prefix().starts_with('-') || first.as_known_str().is_none_or(|word| word.ends_with(".conf"))
             }
         }
     }
@@ -152,7 +155,7 @@ pub(crate) fn simulate_entrypoint(
 ) -> ContainerProcess {
     let files = volumes.files.clone();
     let mut command_line = CommandLine::read_expanded(world);
-    if world.meter().is_spent() {
+    if world.budget_meter().is_spent() {
         command_line = CommandLine::read_unexpanded(world.mounts.container);
     }
     let has_command = command_line.command_len > 0;
@@ -176,22 +179,23 @@ pub(crate) fn simulate_entrypoint(
             ..ContainerProcess::default()
         };
     }
-    if world.meter().is_spent() {
+    if world.budget_meter().is_spent() {
         return guess_process_without_simulation(&command_line, directory);
     }
     let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
     let mut invocation =
-        Invocation { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
+        ContainerCommand { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
     let mut outcome = world.simulate_command(&invocation).outcome;
     let may_be_kept = try_simulate_as_first_start(world, volumes, &mut invocation, &mut outcome);
     let mut commands = outcome.starts.iter().map(StartCommand::from_script_start);
     if commands.any(|command| FilesAtStart { world, start_command: &command }.is_config_unknown_due_to_branches()) {
-        invocation.mode = RunMode::EntrypointByPaths;
-        outcome = world.meter().run_within_part(|| world.simulate_command(&invocation).outcome).unwrap_or(outcome);
+        invocation.mode = RunMode::EntrypointWithSeparatePaths;
+        outcome =
+            world.budget_meter().run_within_part(|| world.simulate_command(&invocation).outcome).unwrap_or(outcome);
     }
     if may_be_kept {
         // The script may keep an older copy of the configuration on a volume, and an overlay would not reach that copy.
-        outcome.searched.insert(ANY_FILE.to_owned());
+        outcome.inspected_files.insert(ANY_FILE.to_owned());
     }
     ContainerProcess { has_command, ..build_process_from_outcome(world, &command_line, outcome, container_at) }
 }
@@ -203,7 +207,7 @@ pub(super) fn guess_process_of_oversized_sidecar(
     container_at: &Pointer,
 ) -> ContainerProcess {
     let command_line = CommandLine::read_unexpanded(world.mounts.container);
-    if command_line.is_handled_by_image_entrypoint() || world.meter().is_spent() {
+    if command_line.is_handled_by_image_entrypoint() || world.budget_meter().is_spent() {
         return simulate_entrypoint(world, volumes, container_at);
     }
     let process = guess_process_without_simulation(&command_line, world.directory.map(str::to_owned));
@@ -213,7 +217,12 @@ pub(super) fn guess_process_of_oversized_sidecar(
 /// Guesses a container's process after the budget is spent. It counts as a server only if its first argument names one.
 fn guess_process_without_simulation(command_line: &CommandLine, directory: Option<String>) -> ContainerProcess {
     let has_command = command_line.command_len > 0;
-    if !command_line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
+    if !command_line
+        .words
+        .first()
+        .and_then(PartialText::as_known_str)
+        .is_some_and(|program| is_server_program_name(base_name(program)))
+    {
         return ContainerProcess {
             has_command,
             is_scripted: true,
@@ -221,7 +230,7 @@ fn guess_process_without_simulation(command_line: &CommandLine, directory: Optio
             ..ContainerProcess::default()
         };
     }
-    let command = StartCommand::from_image_entrypoint_args(&command_line.words, Shared::default(), directory);
+    let command = StartCommand::from_image_entrypoint_args(&command_line.words, CopyOnWrite::default(), directory);
     let written = Some(ArgvPosition { skipped: 0, command_len: command_line.command_len });
     ContainerProcess {
         argv: command.argv.clone(),
@@ -236,24 +245,25 @@ fn guess_process_without_simulation(command_line: &CommandLine, directory: Optio
 fn build_process_from_outcome(
     world: &ContainerContext,
     command_line: &CommandLine,
-    outcome: Outcome,
+    outcome: ScriptOutcome,
     container_at: &Pointer,
 ) -> ContainerProcess {
     let has_program = !outcome.has_script && outcome.starts.is_empty();
     // A script that exhausts the budget, calls only known programs and names no server most likely monitors one.
-    let is_watcher = !outcome.names_server && outcome.programs.is_empty();
-    let starts_nothing = outcome.starts.is_empty() && outcome.hidden.is_empty() && outcome.programs.is_empty();
-    let hidden = outcome.hidden.into_iter().find(|needs| !(is_watcher && *needs == Needs::Budget));
+    let is_watcher = !outcome.mentions_server && outcome.unknown_programs.is_empty();
+    let starts_nothing =
+        outcome.starts.is_empty() && outcome.unfollowed.is_empty() && outcome.unknown_programs.is_empty();
+    let hidden = outcome.unfollowed.into_iter().find(|needs| !(is_watcher && *needs == Needs::Budget));
     let (unseen, unfollowed) = if has_program { (None, hidden) } else { (hidden, None) };
     let mut process = ContainerProcess {
         is_scripted: outcome.has_script,
         unseen,
         unfollowed,
-        unread: outcome.unread,
+        unread: outcome.unreadable_script,
         missing_script: if starts_nothing { outcome.missing_script } else { None },
-        unknown_programs: outcome.programs,
-        runtime_config_changes: outcome.changes,
-        files_read_by_scripts: outcome.searched,
+        unknown_programs: outcome.unknown_programs,
+        runtime_config_changes: outcome.runtime_config_change,
+        files_read_by_scripts: outcome.inspected_files,
         ..ContainerProcess::default()
     };
     if outcome.has_script {
@@ -261,8 +271,8 @@ fn build_process_from_outcome(
             find_place_of_start_script(world.mounts, command_line, outcome.scripts.last(), container_at);
     }
     for start in &outcome.starts {
-        if start.is_of_image {
-            process.unknown_programs.extend(start.words.first().and_then(Text::known).map(str::to_owned));
+        if start.is_built_by_image {
+            process.unknown_programs.extend(start.words.first().and_then(PartialText::as_known_str).map(str::to_owned));
         }
         process.start_commands.push(StartCommand::from_script_start(start));
     }
@@ -287,7 +297,7 @@ fn build_process_from_outcome(
 }
 
 /// Returns the position of a server's arguments in the manifest; `None` unless they are the end of the command line.
-fn locate_argv_in_manifest(command_line: &CommandLine, start: Option<&Start>) -> Option<ArgvPosition> {
+fn locate_argv_in_manifest(command_line: &CommandLine, start: Option<&ServerStart>) -> Option<ArgvPosition> {
     let Some(start) = start else { return Some(ArgvPosition { skipped: 0, command_len: command_line.command_len }) };
     let skipped = command_line.words.len().checked_sub(start.words.len())?;
     (command_line.words.get(skipped..)? == start.words.as_slice())
@@ -310,7 +320,7 @@ fn find_place_of_start_script(
     let inline = command_line
         .words
         .iter()
-        .position(|word| word.known().is_some_and(|word| word.contains(char::is_whitespace)))?;
+        .position(|word| word.as_known_str().is_some_and(|word| word.contains(char::is_whitespace)))?;
     let (list, index) =
         ArgvPosition { skipped: 0, command_len: command_line.command_len }.manifest_field_and_index(inline);
     Some(Place::new(ObjectRef::of(mounts.pod.object), container_at.join(list).key(index)))

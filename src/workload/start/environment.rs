@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::pod::{PodContext, WORK_OF_FIELD};
 use crate::kubernetes::{Quantity, Seen, array_at, json, json_member, scalar_to_string, string_in_map, text_at};
 use crate::needs::Needs;
-use crate::shell::{Shape, Text, Unknown};
+use crate::shell::{PartialText, TextShape, UnknownPiece};
 use crate::workload::assumption::{AssumptionTracker, ModelAssumption, is_credential_variable};
 
 /// The maximum size in bytes of one expanded argument or variable. Linux starts no program with a value of 128 KiB
@@ -26,7 +26,7 @@ const ANY_PASSWORD: &str = "password";
 /// The environment of a container.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ContainerEnvironment {
-    values: BTreeMap<String, Text>,
+    values: BTreeMap<String, PartialText>,
     /// The missing input, if a source that can't be read may define more variables.
     unreadable_source: Option<Needs>,
     /// True if the kubelet adds variables for the namespace's Services (`enableServiceLinks`).
@@ -59,8 +59,8 @@ impl ContainerEnvironment {
                 environment.values.remove(&name);
                 continue;
             };
-            pod.meter.keep(value.size());
-            bytes += value.size();
+            pod.meter.keep(value.size_in_bytes());
+            bytes += value.size_in_bytes();
             environment
                 .values
                 .insert(name, if bytes > MAX_TOTAL_BYTES { unknown_text_for_oversized_value() } else { value });
@@ -70,33 +70,33 @@ impl ContainerEnvironment {
 
     /// Returns the value of a variable; `None` if it is not declared or not fully known.
     pub(crate) fn get_known_value(&self, name: &str) -> Option<&str> {
-        self.values.get(name)?.known()
+        self.values.get(name)?.as_known_str()
     }
 
     /// Returns the value that the manifest gives a variable, or an unknown text if an unreadable source may set it;
     /// otherwise `None`.
-    pub(crate) fn value_from_manifest(&self, name: &str) -> Option<Text> {
+    pub(crate) fn value_from_manifest(&self, name: &str) -> Option<PartialText> {
         self.values
             .get(name)
             .cloned()
-            .or_else(|| self.unreadable_source.is_some().then(|| Text::any(Needs::variable(name))))
+            .or_else(|| self.unreadable_source.is_some().then(|| PartialText::fully_unknown(Needs::variable(name))))
     }
 
     /// Returns the value of a variable as scripts see it. An undeclared variable is unknown, since the image may set
     /// it.
-    pub(crate) fn value_seen_by_scripts(&self, name: &str) -> Text {
+    pub(crate) fn value_seen_by_scripts(&self, name: &str) -> PartialText {
         if let Some(value) = self.values.get(name) {
             return value.clone();
         }
         let shape = match name {
-            "HOSTNAME" => Shape::Word,
+            "HOSTNAME" => TextShape::Word,
             // `PATH` is taken to contain no spaces, since they would break every script that uses it unquoted.
-            "PATH" => Shape::Field,
+            "PATH" => TextShape::Field,
             // A Secret in `envFrom` either sets this password, which is one word, or leaves it unset.
-            _ if self.unreadable_source.is_some() && is_password_variable(name) => Shape::Field,
-            _ => Shape::Any,
+            _ if self.unreadable_source.is_some() && is_password_variable(name) => TextShape::Field,
+            _ => TextShape::Any,
         };
-        Unknown::new(shape, Needs::variable(name)).into()
+        UnknownPiece::new(shape, Needs::variable(name)).into()
     }
 
     /// Returns true if the manifest declares a variable with this name.
@@ -116,12 +116,12 @@ impl ContainerEnvironment {
 
     /// Expands an entry of `command` or `args`, or a variable's value. A boolean gives an unknown text: the API server
     /// rejects it, and YAML also parses `yes` and `no` as booleans, so the original spelling is lost.
-    pub(crate) fn expand_manifest_value(&self, value: &Value) -> Text {
+    pub(crate) fn expand_manifest_value(&self, value: &Value) -> PartialText {
         match value {
-            Value::Bool(_) => Unknown::new(
-                Shape::Word,
+            Value::Bool(_) => UnknownPiece::new(
+                TextShape::Word,
                 Needs::thing("a quoted string instead of true or false")
-                    .because("a value is an unquoted boolean; put it in quotes"),
+                    .with_reason_clause("a value is an unquoted boolean; put it in quotes"),
             )
             .into(),
             value => self.expand_variable_references(&scalar_to_string(value)),
@@ -130,8 +130,8 @@ impl ContainerEnvironment {
 
     /// Expands `$(NAME)` as Kubernetes does in `command`, `args` and `env`. A reference to an undeclared variable stays
     /// as written.
-    pub(crate) fn expand_variable_references(&self, unexpanded: &str) -> Text {
-        let mut expanded = Text::default();
+    pub(crate) fn expand_variable_references(&self, unexpanded: &str) -> PartialText {
+        let mut expanded = PartialText::default();
         let mut bytes = unexpanded.len();
         let mut rest = unexpanded;
         // No reference can end after the last `)`. Searching that tail for each `$(` would take quadratic time.
@@ -154,24 +154,24 @@ impl ContainerEnvironment {
                 continue;
             };
             let value = self.resolve_variable_reference(name);
-            bytes += value.size();
+            bytes += value.size_in_bytes();
             if bytes > MAX_VALUE_BYTES {
                 return unknown_text_for_oversized_value();
             }
-            expanded.push(&value);
+            expanded.push_text(&value);
             rest = after;
         }
         expanded.push_str(rest);
         expanded
     }
 
-    fn resolve_variable_reference(&self, name: &str) -> Text {
+    fn resolve_variable_reference(&self, name: &str) -> PartialText {
         let is_password = match self.values.get(name) {
-            Some(value) => value.known().is_none() && value.shape() == Shape::Token,
+            Some(value) => value.as_known_str().is_none() && value.overall_shape() == TextShape::Token,
             None => self.unreadable_source.is_some() && is_password_variable(name),
         };
         if is_password && self.assumptions.try_assume(ModelAssumption::Password) {
-            return Text::from(ANY_PASSWORD);
+            return PartialText::from(ANY_PASSWORD);
         }
         if let Some(value) = self.values.get(name) {
             return value.clone();
@@ -179,11 +179,11 @@ impl ContainerEnvironment {
         let is_name =
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte));
         match &self.unreadable_source {
-            Some(needs) if is_name => Text::any(needs.clone()),
+            Some(needs) if is_name => PartialText::fully_unknown(needs.clone()),
             None if is_name && self.has_service_links && is_service_link_variable(name) => {
-                Unknown::new(Shape::Word, Needs::variable(name)).into()
+                UnknownPiece::new(TextShape::Word, Needs::variable(name)).into()
             }
-            _ => Text::from(format!("$({name})")),
+            _ => PartialText::from(format!("$({name})")),
         }
     }
 
@@ -220,7 +220,7 @@ impl ContainerEnvironment {
     /// Marks all variables so far as unknown, because an unreadable source may override any of them.
     fn mark_all_values_unknown(&mut self, pod: &PodContext, needs: &Needs) {
         pod.meter.work(WORK_OF_FIELD * self.values.len());
-        let hidden = Text::any(needs.clone());
+        let hidden = PartialText::fully_unknown(needs.clone());
         for value in self.values.values_mut() {
             value.clone_from(&hidden);
         }
@@ -237,14 +237,14 @@ impl ContainerEnvironment {
     }
 
     /// Resolves the value of an `env` entry; `None` if the entry refers to an optional key that is absent.
-    fn resolve_env_entry(&self, pod: &PodContext, container: &Value, entry: &Value) -> Option<Text> {
+    fn resolve_env_entry(&self, pod: &PodContext, container: &Value, entry: &Value) -> Option<PartialText> {
         if let Some(value) = json_member(entry, "value").filter(|value| !value.is_null()) {
             return Some(self.expand_manifest_value(value));
         }
         let from = json_member(entry, "valueFrom").filter(|from| !from.is_null());
-        let Some(from) = from else { return Some(Text::default()) };
+        let Some(from) = from else { return Some(PartialText::default()) };
         let name = text_at(entry, "/name");
-        let hidden = || Text::any(Needs::variable(name));
+        let hidden = || PartialText::fully_unknown(Needs::variable(name));
         if let Some(key) = json_member(from, "configMapKeyRef") {
             let optional = json_member(key, "optional") == Some(&Value::Bool(true));
             return match pod.look_up_config_map(text_at(key, "/name")) {
@@ -255,29 +255,31 @@ impl ContainerEnvironment {
                 },
                 Seen::Absent if optional => None,
                 Seen::Absent | Seen::Unknown(_) => {
-                    Some(Text::any(Needs::object(pod.config_map_ref(text_at(key, "/name")))))
+                    Some(PartialText::fully_unknown(Needs::object(pod.config_map_ref(text_at(key, "/name")))))
                 }
             };
         }
         if let Some(key) = json_member(from, "secretKeyRef").filter(|key| self.is_single_word_password(name, key)) {
             let needs = Needs::thing("the value of {}, which is in Secret {}").with(name).with(text_at(key, "/name"));
-            return Some(Unknown::new(Shape::Token, needs).into());
+            return Some(UnknownPiece::new(TextShape::Token, needs).into());
         }
         if let Some(resource) = json_member(from, "resourceFieldRef") {
             return Some(
                 resolve_memory_limit_ref(container, resource)
-                    .unwrap_or_else(|| Unknown::new(Shape::Word, Needs::variable(name)).into()),
+                    .unwrap_or_else(|| UnknownPiece::new(TextShape::Word, Needs::variable(name)).into()),
             );
         }
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
             return Some(resolve_label_or_annotation_ref(pod, path).unwrap_or_else(|| {
                 let shape = match path {
                     // A label's value can't contain spaces, but it may be empty or missing.
-                    _ if path.starts_with("metadata.labels['") => Shape::Field,
-                    _ if path.starts_with("metadata.labels") || path.starts_with("metadata.annotations") => Shape::Any,
-                    _ => Shape::Word,
+                    _ if path.starts_with("metadata.labels['") => TextShape::Field,
+                    _ if path.starts_with("metadata.labels") || path.starts_with("metadata.annotations") => {
+                        TextShape::Any
+                    }
+                    _ => TextShape::Word,
                 };
-                Unknown::new(shape, Needs::variable(name)).into()
+                UnknownPiece::new(shape, Needs::variable(name)).into()
             }));
         }
         Some(hidden())
@@ -290,10 +292,10 @@ fn try_charge_budget_for_variable(pod: &PodContext, name_len: usize) -> bool {
 }
 
 /// Returns the unknown text that replaces arguments or variables that are too long to start a program with.
-pub(super) fn unknown_text_for_oversized_value() -> Text {
-    Text::any(
+pub(super) fn unknown_text_for_oversized_value() -> PartialText {
+    PartialText::fully_unknown(
         Needs::thing("arguments and variables that are short enough for a program")
-            .because("the arguments and variables are too long to start a program"),
+            .with_reason_clause("the arguments and variables are too long to start a program"),
     )
 }
 
@@ -311,15 +313,15 @@ fn is_service_link_variable(name: &str) -> bool {
 }
 
 /// Resolves a `fieldRef` to a label or annotation of the Pod template; `None` for any other field.
-fn resolve_label_or_annotation_ref(pod: &PodContext, field_path: &str) -> Option<Text> {
+fn resolve_label_or_annotation_ref(pod: &PodContext, field_path: &str) -> Option<PartialText> {
     let (map, key) = field_path.split_once("['")?;
     let key = key.strip_suffix("']")?;
     let at = format!("/{}", map.replace('.', "/"));
-    string_in_map(pod.template, &at, key).map(Text::from)
+    string_in_map(pod.template, &at, key).map(PartialText::from)
 }
 
 /// Resolves a `resourceFieldRef` to the container's own `limits.memory`, divided and rounded up as the kubelet does.
-fn resolve_memory_limit_ref(container: &Value, field_ref: &Value) -> Option<Text> {
+fn resolve_memory_limit_ref(container: &Value, field_ref: &Value) -> Option<PartialText> {
     let own_name = text_at(container, "/name");
     let referenced_name = text_at(field_ref, "/containerName");
     if text_at(field_ref, "/resource") != "limits.memory"
@@ -336,5 +338,5 @@ fn resolve_memory_limit_ref(container: &Value, field_ref: &Value) -> Option<Text
         None => 1,
         Some(divisor) => Quantity::parse(&divisor).ok()?.bytes()?,
     };
-    (divisor > 0).then(|| Text::from(limit.div_ceil(divisor).to_string()))
+    (divisor > 0).then(|| PartialText::from(limit.div_ceil(divisor).to_string()))
 }

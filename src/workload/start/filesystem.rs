@@ -12,7 +12,7 @@ use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::user::ContainerUser;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, array_at, json, json_member, string_in_map, text_at};
 use crate::needs::Needs;
-use crate::shell::normalise;
+use crate::shell::normalise_path;
 use crate::workload::placeholder::is_template_placeholder;
 
 /// The fields of a projected source that name a file whose content the kubelet supplies.
@@ -81,7 +81,7 @@ impl<'a> ContainerMounts<'a> {
             } else {
                 environment
                     .expand_variable_references(expression)
-                    .known()
+                    .as_known_str()
                     .filter(|path| pod.meter.keep(path.len()))
                     .map(str::to_owned)
             };
@@ -151,7 +151,7 @@ impl<'a> ContainerMounts<'a> {
         if !self.pod.meter.work(WORK_OF_LOOKUP) {
             return MountLookup::Unknown(Needs::Budget);
         }
-        let path = normalise(path);
+        let path = normalise_path(path);
         let Some((mount, inner)) = self.find_mount_and_path_in_volume(&path) else {
             let is_mounted = self.find_mount_containing(&path).is_some();
             let needs = if is_mounted {
@@ -170,7 +170,7 @@ impl<'a> ContainerMounts<'a> {
         let Some(volume) = self.volume_by_name(name) else {
             return MountLookup::Unknown(
                 Needs::thing("volume {}, which the Pod template does not have")
-                    .because("the Pod template has no volume {}")
+                    .with_reason_clause("the Pod template has no volume {}")
                     .with(name),
             );
         };
@@ -183,12 +183,12 @@ impl<'a> ContainerMounts<'a> {
         let secret = text_at(volume, "/secret/secretName");
         if !secret.is_empty() {
             let needs = Needs::thing("{}, which is in Secret {}");
-            let needs = needs.because("{} comes from Secret {}, which Plimsoll does not read");
+            let needs = needs.with_reason_clause("{} comes from Secret {}, which Plimsoll does not read");
             return MountLookup::Unknown(needs.with(&*path).with(secret));
         }
         MountLookup::Unknown(
             Needs::thing("{}, which is in volume {}")
-                .because("{} is in volume {}, whose content is unknown")
+                .with_reason_clause("{} is in volume {}, whose content is unknown")
                 .with(&*path)
                 .with(name),
         )
@@ -219,7 +219,7 @@ impl<'a> ContainerMounts<'a> {
         let object = Needs::object(self.pod.config_map_ref(name));
         Some(
             Needs::thing("key {} of {}, which has {}")
-                .because("key {} is missing from {}, which has {}")
+                .with_reason_clause("key {} is missing from {}, which has {}")
                 .with(key)
                 .with(object)
                 .with(has),
@@ -234,7 +234,7 @@ impl<'a> ContainerMounts<'a> {
             };
             let Some(rest) = path_in_volume.strip_prefix(sub_path) else { continue };
             if sub_path.is_empty() || rest.is_empty() || rest.starts_with('/') {
-                return Some(normalise(&format!("{mount_path}/{rest}")).into_owned());
+                return Some(normalise_path(&format!("{mount_path}/{rest}")).into_owned());
             }
         }
         None
@@ -288,7 +288,7 @@ impl<'a> ContainerMounts<'a> {
 
     /// Lists the file names in a folder at which a whole ConfigMap is mounted; `None` for any other folder.
     pub(crate) fn list_config_map_folder(&self, folder: &str) -> Option<Vec<String>> {
-        let folder = normalise(folder);
+        let folder = normalise_path(folder);
         let (mount, path_in_volume) = self.find_mount_and_path_in_volume(&folder)?;
         let volume = self.volume_by_name(text_at(mount, "/name"))?;
         let source = json_member(volume, "configMap").filter(|_| path_in_volume.is_empty())?;

@@ -7,13 +7,15 @@
 
 use super::container::ContainerContext;
 use crate::kubernetes::text_at;
-use crate::shell::{AtPath, Files, Invocation, Outcome, Shared, World, base_name};
+use crate::shell::{
+    ContainerAtStartup, ContainerCommand, ContainerFiles, CopyOnWrite, PathEntry, ScriptOutcome, base_name,
+};
 use crate::workload::assumption::ModelAssumption;
 
 /// The volumes of a Pod, as init containers left them.
 #[derive(Default)]
 pub(crate) struct VolumesAfterInit {
-    pub(super) files: Shared<Files>,
+    pub(super) files: CopyOnWrite<ContainerFiles>,
     /// The names of the volumes into which an init container may have written anything.
     pub(super) with_unknown_content: Vec<String>,
 }
@@ -23,8 +25,8 @@ pub(crate) struct VolumesAfterInit {
 pub(super) fn try_simulate_as_first_start(
     world: &ContainerContext,
     volumes: &VolumesAfterInit,
-    invocation: &mut Invocation,
-    outcome: &mut Outcome,
+    invocation: &mut ContainerCommand,
+    outcome: &mut ScriptOutcome,
 ) -> bool {
     if !world.mounts.pod.assumptions.allows_assumptions() {
         return false;
@@ -38,13 +40,13 @@ pub(super) fn try_simulate_as_first_start(
         return false;
     }
     let mut first = invocation.clone();
-    for path in outcome.made.iter().filter(|path| may_be_absent_on_first_start(world, volumes, path)) {
-        first.files.lack(path, world);
+    for path in outcome.created_paths.iter().filter(|path| may_be_absent_on_first_start(world, volumes, path)) {
+        first.files.mark_path_missing(path, world);
     }
-    let Some(first_outcome) = world.meter().run_within_part(|| world.simulate_command(&first).outcome) else {
+    let Some(first_outcome) = world.budget_meter().run_within_part(|| world.simulate_command(&first).outcome) else {
         return false;
     };
-    if first_outcome.hidden.len() > outcome.hidden.len()
+    if first_outcome.unfollowed.len() > outcome.unfollowed.len()
         || !wanted.iter().any(|path| is_file_known_at_server_start(world, &first_outcome, path))
     {
         return false;
@@ -55,18 +57,18 @@ pub(super) fn try_simulate_as_first_start(
 
 /// Lists the configuration files that a script creates if they are absent. A Cluster's `nodes.conf` is skipped, since
 /// it contains no directives.
-pub(super) fn list_config_files_created_if_absent(outcome: &Outcome) -> impl Iterator<Item = &String> {
-    outcome.made.iter().filter(|path| path.ends_with(".conf") && base_name(path) != "nodes.conf")
+pub(super) fn list_config_files_created_if_absent(outcome: &ScriptOutcome) -> impl Iterator<Item = &String> {
+    outcome.created_paths.iter().filter(|path| path.ends_with(".conf") && base_name(path) != "nodes.conf")
 }
 
 /// Returns true if the file at `path` is known whenever the script starts a server. If the script starts no server, the
 /// files at its end are checked.
-fn is_file_known_at_server_start(world: &ContainerContext, outcome: &Outcome, path: &str) -> bool {
-    let mut ends: Vec<&Shared<Files>> = outcome.starts.iter().map(|start| &start.files).collect();
+fn is_file_known_at_server_start(world: &ContainerContext, outcome: &ScriptOutcome, path: &str) -> bool {
+    let mut ends: Vec<&CopyOnWrite<ContainerFiles>> = outcome.starts.iter().map(|start| &start.files).collect();
     if ends.is_empty() {
         ends.extend(&outcome.files);
     }
-    !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, world), AtPath::File(_)))
+    !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, world), PathEntry::File(_)))
 }
 
 /// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
@@ -74,9 +76,9 @@ fn may_be_absent_on_first_start(world: &ContainerContext, volumes: &VolumesAfter
     let Some((_, mount, _)) = world.mounts.find_mount_containing(path) else { return false };
     // If a server looks for a file in an unshared emptyDir, the file comes from elsewhere, such as an injected
     // container.
-    !world.is_given(path)
+    !world.is_in_read_only_mount(path)
         && !world.mounts.is_in_unshared_empty_dir(path)
         && !volumes.with_unknown_content.iter().any(|volume| volume == text_at(mount, "/name"))
-        && volumes.files.is_untouched(path, world)
-        && matches!(world.look_up_path(path), AtPath::Unknown(_))
+        && volumes.files.is_path_unchanged_by_scripts(path, world)
+        && matches!(world.look_up_path(path), PathEntry::Unknown(_))
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::text_at;
-use crate::shell::{Known, Shape, Text};
+use crate::shell::{KnownCommand, PartialText, TextShape};
 
 /// The built-in knowledge about container images and the scripts in them.
 pub(crate) trait ImageKnowledge: Sync {
@@ -29,10 +29,11 @@ pub(crate) trait ImageKnowledge: Sync {
     fn lacks_variable(&self, image: &str, name: &str) -> bool;
 
     /// Returns the characters that a variable of the image's scripts can contain, regardless of its source.
-    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> Shape;
+    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape;
 
     /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.
-    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known>;
+    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[PartialText])
+    -> Option<KnownCommand>;
 }
 
 /// Returns a container's working directory: its `workingDir`, else the image's default; `None` if unknown.

@@ -14,7 +14,7 @@ use self::prepared::PodAfterInit;
 use self::sidecar::looks_like_sentinel_container;
 use self::way::{FilesAtStart, StartCommand};
 use crate::kubernetes::Pointer;
-use crate::shell::AtPath;
+use crate::shell::PathEntry;
 
 pub(crate) mod concurrent_writers;
 mod container;
@@ -130,8 +130,8 @@ impl<'a> Startup<'a> {
     pub(crate) fn find_original_path_of_file(&self, start_command: &StartCommand, path: &str) -> Option<String> {
         let world = self.to_container_context();
         match (FilesAtStart { world: &world, start_command }).look_up_path(path) {
-            AtPath::File(content) => content.origin.as_deref().map(str::to_owned),
-            AtPath::Missing | AtPath::Folder | AtPath::Unknown(_) => None,
+            PathEntry::File(content) => content.origin.as_deref().map(str::to_owned),
+            PathEntry::Missing | PathEntry::Folder | PathEntry::Unknown(_) => None,
         }
     }
 }

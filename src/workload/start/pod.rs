@@ -13,7 +13,7 @@ use crate::kubernetes::{
     is_controlled_by_deployment_or_custom_resource, json, text_at,
 };
 use crate::needs::Needs;
-use crate::shell::{Effects, Text};
+use crate::shell::{CommandEffects, PartialText};
 use crate::workload::assumption::AssumptionTracker;
 
 /// The work charged to the budget for reading one field of an object.
@@ -47,9 +47,9 @@ pub(crate) struct PodContext<'a> {
     /// True if a projected Secret hides every file of the sources before it, as it does under rulesets before 0.7.
     pub(crate) secrets_hide_volumes: bool,
     /// The long texts that were already read, keyed by memory address, since containers share files.
-    texts: RefCell<HashMap<*const u8, Text>>,
+    texts: RefCell<HashMap<*const u8, PartialText>>,
     /// The simulated effects of each sidecar, keyed by its memory address; `None` if its script exceeds the budget.
-    pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<Effects>>>>,
+    pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<CommandEffects>>>>,
 }
 
 impl<'a> PodContext<'a> {
@@ -169,15 +169,15 @@ impl<'a> PodContext<'a> {
 
     /// Converts a string from an object into the shell interpreter's `Text`, which is unknown if the memory budget is
     /// spent.
-    pub(crate) fn to_cached_shell_text(&self, text: &'a str) -> Text {
+    pub(crate) fn to_cached_shell_text(&self, text: &'a str) -> PartialText {
         let mut texts = self.texts.borrow_mut();
-        if let Some(known) = texts.get(&text.as_ptr()).filter(|known| known.size() == text.len()) {
+        if let Some(known) = texts.get(&text.as_ptr()).filter(|known| known.size_in_bytes() == text.len()) {
             return known.clone();
         }
         if !self.meter.keep(text.len()) {
-            return Text::any(Needs::Budget);
+            return PartialText::fully_unknown(Needs::Budget);
         }
-        let converted = Text::from(text);
+        let converted = PartialText::from(text);
         if text.len() > MAX_UNCACHED_TEXT_BYTES {
             texts.insert(text.as_ptr(), converted.clone());
         }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use crate::budget::Meter;
 use crate::kubernetes::{iter_strings_at, text_at};
-use crate::shell::is_unrelated;
+use crate::shell::sets_only_unchecked_directive;
 
 /// The number of bytes that can be searched for one unit of the work budget.
 pub(super) const BYTES_SEARCHED_PER_WORK: usize = 4;
@@ -44,7 +44,7 @@ pub(super) fn mentions_config_set(script: &str, meter: &Meter) -> bool {
         let is_apart = rest.starts_with([' ', '\t', '"', '\'', '_', '(']);
         let is_set =
             word.eq_ignore_ascii_case("set") && !setting.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-        ((is_apart && is_set) || rest.starts_with("Set(")) && !is_unrelated(setting)
+        ((is_apart && is_set) || rest.starts_with("Set(")) && !sets_only_unchecked_directive(setting)
     })
 }
 

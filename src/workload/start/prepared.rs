@@ -13,7 +13,7 @@ use super::pod_scripts::{find_scripts_called_by, read_command_and_args};
 use super::sidecar::guess_server_container;
 use super::way::{FilesAtStart, StartCommand};
 use crate::kubernetes::{Pointer, array_at, json_member, text_at};
-use crate::shell::{Files, Invocation, Outcome, RunMode, Shared, World};
+use crate::shell::{ContainerAtStartup, ContainerCommand, ContainerFiles, CopyOnWrite, RunMode, ScriptOutcome};
 use crate::workload::assumption::ModelAssumption;
 
 /// The maximum number of init containers. If a Pod has more, none is simulated and its volumes' content is unknown.
@@ -70,7 +70,7 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
 /// unknown.
 fn apply_init_container_to_volumes(world: &ContainerContext, volumes: &mut VolumesAfterInit) {
     let after = simulate_files_after_init_container(world, volumes);
-    let is_unseen = after.as_ref().is_none_or(|files| files.unknown_changes().is_some());
+    let is_unseen = after.as_ref().is_none_or(|files| files.cause_of_unknown_changes().is_some());
     if is_unseen
         && has_config_file_on_volume(&volumes.files)
         && looks_like_backup_restore(world)
@@ -79,13 +79,13 @@ fn apply_init_container_to_volumes(world: &ContainerContext, volumes: &mut Volum
         return;
     }
     let mut files = after.unwrap_or_default();
-    files.keep_volumes();
+    files.retain_only_volume_files();
     if is_unseen {
         let mounts = array_at(world.mounts.container, "/volumeMounts").iter();
         let writable = mounts.filter(|mount| json_member(mount, "readOnly") != Some(&Value::Bool(true)));
         let names: Vec<&str> = writable.map(|mount| text_at(mount, "/name")).collect();
-        if world.meter().work(volumes.files.weight() * (1 + names.len() / 16)) {
-            files.keep_others(&volumes.files, &names);
+        if world.budget_meter().work(volumes.files.clone_size_in_bytes() * (1 + names.len() / 16)) {
+            files.restore_unmounted_volumes(&volumes.files, &names);
             volumes.with_unknown_content.extend(names.into_iter().map(str::to_owned));
         }
     }
@@ -93,35 +93,39 @@ fn apply_init_container_to_volumes(world: &ContainerContext, volumes: &mut Volum
 }
 
 /// Returns the files at the end of an init container; `None` if the container can't be simulated.
-fn simulate_files_after_init_container(world: &ContainerContext, volumes: &VolumesAfterInit) -> Option<Shared<Files>> {
+fn simulate_files_after_init_container(
+    world: &ContainerContext,
+    volumes: &VolumesAfterInit,
+) -> Option<CopyOnWrite<ContainerFiles>> {
     let line = CommandLine::read_expanded(world);
     if line.is_handled_by_image_entrypoint() {
         return None;
     }
     let files = volumes.files.clone();
-    let mut invocation = Invocation { files, ..Invocation::new(RunMode::Entrypoint, line.words, world.directory) };
+    let mut invocation =
+        ContainerCommand { files, ..ContainerCommand::new(RunMode::Entrypoint, line.words, world.directory) };
     let mut outcome = world.simulate_command(&invocation).outcome;
     try_simulate_as_first_start(world, volumes, &mut invocation, &mut outcome);
     if is_config_unknown_due_to_branches(world, &outcome) {
-        invocation.mode = RunMode::EntrypointByPaths;
-        let by_paths = world.meter().run_within_part(|| world.simulate_command(&invocation).outcome);
+        invocation.mode = RunMode::EntrypointWithSeparatePaths;
+        let by_paths = world.budget_meter().run_within_part(|| world.simulate_command(&invocation).outcome);
         outcome = by_paths
-            .filter(|retried| retried.hidden.is_empty() && !is_config_unknown_due_to_branches(world, retried))
+            .filter(|retried| retried.unfollowed.is_empty() && !is_config_unknown_due_to_branches(world, retried))
             .unwrap_or(outcome);
     }
-    if outcome.hidden.is_empty() { outcome.files } else { None }
+    if outcome.unfollowed.is_empty() { outcome.files } else { None }
 }
 
 /// Returns true if a configuration file that a script creates is unknown because the script's branches were merged.
-fn is_config_unknown_due_to_branches(world: &ContainerContext, outcome: &Outcome) -> bool {
+fn is_config_unknown_due_to_branches(world: &ContainerContext, outcome: &ScriptOutcome) -> bool {
     let Some(files) = &outcome.files else { return false };
     let command = StartCommand { files: files.clone(), ..StartCommand::default() };
     list_config_files_created_if_absent(outcome)
         .any(|path| FilesAtStart { world, start_command: &command }.is_file_unknown_due_to_branches(path))
 }
 
-fn has_config_file_on_volume(files: &Files) -> bool {
-    files.written_in_volumes().any(|file| file.ends_with(".conf"))
+fn has_config_file_on_volume(files: &ContainerFiles) -> bool {
+    files.list_written_volume_files().any(|file| file.ends_with(".conf"))
 }
 
 /// Returns true if a container's command and scripts name a snapshot or an append-only file, and no configuration.

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::pod::PodContext;
 use super::pod_scripts::{find_scripts_called_by, mentions_config_set, read_command_and_args};
 use crate::kubernetes::array_at;
-use crate::shell::mentions_server;
+use crate::shell::mentions_server_program;
 
 /// Returns true if a container calls an init container's script, and otherwise neither starts nor configures a server.
 pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bool {
@@ -27,7 +27,7 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
     let mut is_repeated = false;
     for (name, script) in scripts {
         let mut others = init_containers.iter().filter(|init| !std::ptr::eq(*init, container));
-        if !mentions_server(script)
+        if !mentions_server_program(script)
             && others.any(|init| read_command_and_args(pod, init).iter().any(|word| word.ends_with(name)))
         {
             is_repeated = true;
@@ -37,11 +37,12 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
     }
     // If no container names a server, this container may start one under a name that no script spells out.
     let mut containers = array_at(pod.template, "/spec/containers").iter();
-    is_repeated && containers.any(|other| read_command_and_args(pod, other).iter().any(|word| mentions_server(word)))
+    is_repeated
+        && containers.any(|other| read_command_and_args(pod, other).iter().any(|word| mentions_server_program(word)))
 }
 
 fn may_start_or_configure_server(pod: &PodContext, script: &str) -> bool {
-    mentions_server(script)
+    mentions_server_program(script)
         || script.to_ascii_lowercase().contains("maxmemory")
         || mentions_config_set(script, &pod.meter)
 }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::transcript::{QueryLog, QueryRecorder};
 use crate::budget::{Cost, estimate_bytes};
-use crate::shell::{Effects, Invocation, World};
+use crate::shell::{CommandEffects, ContainerAtStartup, ContainerCommand};
 
 /// The maximum total size of the cached runs, in bytes.
 const MAX_BYTES: usize = 3 << 20;
@@ -28,9 +28,9 @@ pub(crate) struct ScriptCache(Mutex<VecDeque<Arc<CachedRun>>>);
 struct CachedRun {
     /// Namespaces share no runs, because response times would reveal to one tenant which scripts another tenant runs.
     namespace: String,
-    invocation: Invocation,
+    invocation: ContainerCommand,
     transcript: QueryLog,
-    effects: Effects,
+    effects: CommandEffects,
     cost: Cost,
     bytes: usize,
 }
@@ -38,8 +38,13 @@ struct CachedRun {
 impl ScriptCache {
     /// Returns the effects of a command in a container of `namespace`. The command is simulated only if no cached run
     /// is valid.
-    pub(super) fn simulate_or_reuse(&self, namespace: &str, invocation: &Invocation, world: &dyn World) -> Effects {
-        let meter = world.meter();
+    pub(super) fn simulate_or_reuse(
+        &self,
+        namespace: &str,
+        invocation: &ContainerCommand,
+        world: &dyn ContainerAtStartup,
+    ) -> CommandEffects {
+        let meter = world.budget_meter();
         for run in self.find_cached_runs(namespace, invocation) {
             if meter.reuse(run.cost, || run.transcript.has_same_results_in(world)) {
                 self.insert_as_most_recent(&run);
@@ -47,7 +52,7 @@ impl ScriptCache {
             }
         }
         let transcriber = QueryRecorder::new(world);
-        let (effects, cost) = meter.measure(|| invocation.run_in(&transcriber));
+        let (effects, cost) = meter.measure(|| invocation.interpret(&transcriber));
         if meter.is_spent() || cost.work < MIN_WORK {
             return effects;
         }
@@ -67,7 +72,7 @@ impl ScriptCache {
         effects
     }
 
-    fn find_cached_runs(&self, namespace: &str, invocation: &Invocation) -> Vec<Arc<CachedRun>> {
+    fn find_cached_runs(&self, namespace: &str, invocation: &ContainerCommand) -> Vec<Arc<CachedRun>> {
         let runs = self.lock();
         let matching = runs.iter().filter(|run| run.namespace == namespace && run.invocation == *invocation);
         matching.take(MAX_TRIED).cloned().collect()

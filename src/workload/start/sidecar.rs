@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::pod::PodContext;
 use super::pod_scripts::{find_scripts_called_by, read_command_and_args};
 use crate::kubernetes::{Pointer, array_at, iter_strings_at, text_at};
-use crate::shell::mentions_server;
+use crate::shell::mentions_server_program;
 use crate::workload::image::image_name;
 
 /// The maximum number of containers that are searched for the server.
@@ -29,8 +29,8 @@ fn looks_like_server_container(pod: &PodContext, container: &Value) -> bool {
     let command_words = read_command_and_args(pod, container);
     let runs_image = command_words.first().is_none_or(|first| first.starts_with('-') || first.ends_with(".conf"));
     (has_redis_image && runs_image && array_at(container, "/command").is_empty())
-        || command_words.iter().any(|word| mentions_server(word))
-        || find_scripts_called_by(pod, &command_words).iter().any(|(_, script)| mentions_server(script))
+        || command_words.iter().any(|word| mentions_server_program(word))
+        || find_scripts_called_by(pod, &command_words).iter().any(|(_, script)| mentions_server_program(script))
 }
 
 /// Returns true if a container's name or command mentions Sentinel. The container is then first simulated as a

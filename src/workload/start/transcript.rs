@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 
 use crate::budget::{Meter, estimate_bytes};
-use crate::shell::{AtPath, Known, Shape, Text, World};
+use crate::shell::{ContainerAtStartup, KnownCommand, PartialText, PathEntry, TextShape};
 
 /// The maximum size of a query log, in bytes. A larger log is discarded.
 const MAX_BYTES: usize = 192 << 10;
 
 /// Repeats one recorded query, and returns true if the result is unchanged.
-type Check = Box<dyn Fn(&dyn World) -> bool + Send + Sync>;
+type Check = Box<dyn Fn(&dyn ContainerAtStartup) -> bool + Send + Sync>;
 
 /// The queries about its container that one script run made, with their results.
 #[derive(Default)]
@@ -25,14 +25,14 @@ pub(super) struct QueryLog {
 impl QueryLog {
     /// Returns true if `world` gives the recorded results. The queries are repeated in the script's order and stop at
     /// the first difference, so they cause no look-up that the script would not cause.
-    pub(super) fn has_same_results_in(&self, world: &dyn World) -> bool {
+    pub(super) fn has_same_results_in(&self, world: &dyn ContainerAtStartup) -> bool {
         self.checks.iter().all(|check| check(world))
     }
 }
 
 /// A `World` that forwards each query to another `World` and records the result.
 pub(super) struct QueryRecorder<'a> {
-    world: &'a dyn World,
+    world: &'a dyn ContainerAtStartup,
     /// The queries so far; `None` once the log exceeds `MAX_BYTES`.
     log: RefCell<Option<QueryLog>>,
     /// The arguments that were already recorded, by method name, since scripts repeat their queries.
@@ -40,7 +40,7 @@ pub(super) struct QueryRecorder<'a> {
 }
 
 impl<'a> QueryRecorder<'a> {
-    pub(super) fn new(world: &'a dyn World) -> Self {
+    pub(super) fn new(world: &'a dyn ContainerAtStartup) -> Self {
         Self { world, log: RefCell::new(Some(QueryLog::default())), recorded_arguments: RefCell::default() }
     }
 
@@ -49,7 +49,12 @@ impl<'a> QueryRecorder<'a> {
         self.log.into_inner()
     }
 
-    fn query_and_record<T>(&self, method: &'static str, argument: &str, query: fn(&dyn World, &str) -> T) -> T
+    fn query_and_record<T>(
+        &self,
+        method: &'static str,
+        argument: &str,
+        query: fn(&dyn ContainerAtStartup, &str) -> T,
+    ) -> T
     where
         T: Clone + Eq + Hash + Send + Sync + 'static,
     {
@@ -69,7 +74,7 @@ impl<'a> QueryRecorder<'a> {
         self.log.borrow().is_some()
     }
 
-    fn add_check_to_log<T>(&self, entry: T, check: impl Fn(&dyn World, &T) -> bool + Send + Sync + 'static)
+    fn add_check_to_log<T>(&self, entry: T, check: impl Fn(&dyn ContainerAtStartup, &T) -> bool + Send + Sync + 'static)
     where
         T: Hash + Send + Sync + 'static,
     {
@@ -82,25 +87,25 @@ impl<'a> QueryRecorder<'a> {
 
 // The lint ensures that every `World` method is overridden, since a default method would not be recorded.
 #[deny(clippy::missing_trait_methods)]
-impl World for QueryRecorder<'_> {
-    fn meter(&self) -> &Meter {
-        self.world.meter()
+impl ContainerAtStartup for QueryRecorder<'_> {
+    fn budget_meter(&self) -> &Meter {
+        self.world.budget_meter()
     }
 
-    fn look_up_path(&self, path: &str) -> AtPath {
+    fn look_up_path(&self, path: &str) -> PathEntry {
         self.query_and_record("look", path, |world, path| world.look_up_path(path))
     }
 
-    fn list(&self, folder: &str) -> Option<Vec<String>> {
-        self.query_and_record("list", folder, |world, folder| world.list(folder))
+    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
+        self.query_and_record("list", folder, |world, folder| world.list_folder(folder))
     }
 
-    fn is_given(&self, path: &str) -> bool {
-        self.query_and_record("is_given", path, |world, path| world.is_given(path))
+    fn is_in_read_only_mount(&self, path: &str) -> bool {
+        self.query_and_record("is_given", path, |world, path| world.is_in_read_only_mount(path))
     }
 
-    fn is_link(&self, path: &str) -> bool {
-        self.query_and_record("is_link", path, |world, path| world.is_link(path))
+    fn is_mounted_symlink(&self, path: &str) -> bool {
+        self.query_and_record("is_link", path, |world, path| world.is_mounted_symlink(path))
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
@@ -111,48 +116,50 @@ impl World for QueryRecorder<'_> {
         self.query_and_record("is_executable", path, |world, path| world.is_executable(path))
     }
 
-    fn locate(&self, path: &str) -> String {
-        self.query_and_record("locate", path, |world, path| world.locate(path))
+    fn locate_in_pod(&self, path: &str) -> String {
+        self.query_and_record("locate", path, |world, path| world.locate_in_pod(path))
     }
 
-    fn look_at_location(&self, location: &str) -> AtPath {
-        self.query_and_record("look_at_location", location, |world, location| world.look_at_location(location))
+    fn look_up_pod_location(&self, location: &str) -> PathEntry {
+        self.query_and_record("look_at_location", location, |world, location| world.look_up_pod_location(location))
     }
 
-    fn variable(&self, name: &str) -> Text {
-        self.query_and_record("variable", name, |world, name| world.variable(name))
+    fn environment_variable(&self, name: &str) -> PartialText {
+        self.query_and_record("variable", name, |world, name| world.environment_variable(name))
     }
 
-    fn lacks_variable(&self, name: &str) -> bool {
-        self.query_and_record("lacks_variable", name, |world, name| world.lacks_variable(name))
+    fn is_variable_certainly_unset(&self, name: &str) -> bool {
+        self.query_and_record("lacks_variable", name, |world, name| world.is_variable_certainly_unset(name))
     }
 
-    fn assumes_unset(&self, name: &str) -> bool {
-        self.query_and_record("assumes_unset", name, |world, name| world.assumes_unset(name))
+    fn assumes_variable_is_unset(&self, name: &str) -> bool {
+        self.query_and_record("assumes_unset", name, |world, name| world.assumes_variable_is_unset(name))
     }
 
-    fn assumes_link_is_copy(&self) -> bool {
-        self.query_and_record("assumes_link_is_copy", "", |world, _| world.assumes_link_is_copy())
+    fn treats_symlink_as_copy(&self) -> bool {
+        self.query_and_record("assumes_link_is_copy", "", |world, _| world.treats_symlink_as_copy())
     }
 
-    fn assumes_one_address(&self) -> bool {
-        self.query_and_record("assumes_one_address", "", |world, _| world.assumes_one_address())
+    fn assumes_client_reply_has_one_address(&self) -> bool {
+        self.query_and_record("assumes_one_address", "", |world, _| world.assumes_client_reply_has_one_address())
     }
 
-    fn assumes_one_line(&self, line_start: &str) -> bool {
-        self.query_and_record("assumes_one_line", line_start, |world, line_start| world.assumes_one_line(line_start))
+    fn assumes_value_has_no_line_break(&self, line_start: &str) -> bool {
+        self.query_and_record("assumes_one_line", line_start, |world, line_start| {
+            world.assumes_value_has_no_line_break(line_start)
+        })
     }
 
-    fn shape_of_variable(&self, name: &str) -> Shape {
+    fn shape_of_variable(&self, name: &str) -> TextShape {
         self.query_and_record("shape_of_variable", name, |world, name| world.shape_of_variable(name))
     }
 
-    fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known> {
-        let answer = self.world.known_command(name, arguments);
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
+        let answer = self.world.find_known_image_command(name, arguments);
         if self.is_recording() {
             let entry = (name.to_owned(), arguments.to_vec(), answer.clone());
             self.add_check_to_log(entry, |world, (name, arguments, answer)| {
-                world.known_command(name, arguments) == *answer
+                world.find_known_image_command(name, arguments) == *answer
             });
         }
         answer

@@ -6,7 +6,10 @@ use super::container::ContainerContext;
 use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::{self, FileSeen, UnseenPart};
-use crate::shell::{After, AtPath, Content, Files, Piece, Shape, Shared, Start, Text, World};
+use crate::shell::{
+    AfterServerStart, ContainerAtStartup, ContainerFiles, CopyOnWrite, FileContent, PartialText, PathEntry,
+    ServerStart, TextPiece, TextShape,
+};
 
 /// The work charged to the budget for each directive of a configuration file.
 const WORK_OF_DIRECTIVE: usize = 800;
@@ -20,7 +23,7 @@ pub(crate) struct StartCommand {
     /// The missing input, if unknown arguments may follow `argv`.
     pub(crate) unknown_arguments: Option<Needs>,
     /// The container's files, as the start scripts left them.
-    pub(crate) files: Shared<Files>,
+    pub(crate) files: CopyOnWrite<ContainerFiles>,
     /// The files that another process writes while the server starts.
     pub(crate) concurrent_writes: Vec<ConcurrentWrite>,
     /// The working directory, if known.
@@ -28,7 +31,7 @@ pub(crate) struct StartCommand {
     /// The server's standard input, if known.
     pub(crate) stdin: Option<String>,
     /// The script's behaviour after it has started the server.
-    pub(crate) after: After,
+    pub(crate) after: AfterServerStart,
     /// The missing input, if the first argument, which names the configuration file, is unknown.
     pub(crate) unknown_file: Option<Needs>,
     /// True if a start script in the image builds the final command line.
@@ -46,8 +49,8 @@ pub(crate) struct ConcurrentWrite {
 impl StartCommand {
     /// Returns the start command for the image's own entrypoint with these arguments.
     pub(super) fn from_image_entrypoint_args(
-        arguments: &[Text],
-        files: Shared<Files>,
+        arguments: &[PartialText],
+        files: CopyOnWrite<ContainerFiles>,
         directory: Option<String>,
     ) -> Self {
         let (argv, hidden) = render_argv_until_ambiguous(arguments, &[], true);
@@ -55,21 +58,21 @@ impl StartCommand {
     }
 
     /// Returns the start command for a server that a simulated script starts.
-    pub(super) fn from_script_start(start: &Start) -> Self {
-        let words = start.words.get(usize::from(start.is_of_image)..).unwrap_or_default();
-        let (argv, hidden) = render_argv_until_ambiguous(words, &start.optional, start.is_of_image);
+    pub(super) fn from_script_start(start: &ServerStart) -> Self {
+        let words = start.words.get(usize::from(start.is_built_by_image)..).unwrap_or_default();
+        let (argv, hidden) = render_argv_until_ambiguous(words, &start.optional, start.is_built_by_image);
         Self {
             argv,
-            uses_image_script: start.is_of_image,
-            unknown_arguments: hidden.or_else(|| start.rest.clone()),
+            uses_image_script: start.is_built_by_image,
+            unknown_arguments: hidden.or_else(|| start.unknown_tail.clone()),
             files: start.files.clone(),
             concurrent_writes: Vec::new(),
             directory: start.directory.clone(),
-            stdin: start.input.as_ref().and_then(Text::known).map(str::to_owned),
+            stdin: start.input.as_ref().and_then(PartialText::as_known_str).map(str::to_owned),
             after: start.after,
             unknown_file: words
-                .get(usize::from(!start.is_of_image))
-                .and_then(Text::unknown)
+                .get(usize::from(!start.is_built_by_image))
+                .and_then(PartialText::first_unknown_piece)
                 .map(|unknown| unknown.needs.clone()),
         }
     }
@@ -84,8 +87,8 @@ impl StartCommand {
 /// Renders a command's arguments up to the first unknown word that could be an option, and returns the missing input
 /// for the rest. An unknown word directly after an option is taken as that option's value.
 fn render_argv_until_ambiguous(
-    words: &[Text],
-    conditional_groups: &[(usize, Arc<[Text]>)],
+    words: &[PartialText],
+    conditional_groups: &[(usize, Arc<[PartialText]>)],
     is_without_program: bool,
 ) -> (Vec<String>, Option<Needs>) {
     let mut argv: Vec<String> = Vec::new();
@@ -95,22 +98,23 @@ fn render_argv_until_ambiguous(
             if let Some(value) = find_required_option_value(group, word, &argv) {
                 argv.push(format_with_placeholders(value));
             } else if !try_append_conditional_options(group, word, &mut argv) {
-                let needs = group.iter().find_map(Text::unknown).map(|unknown| unknown.needs.clone());
+                let needs =
+                    group.iter().find_map(PartialText::first_unknown_piece).map(|unknown| unknown.needs.clone());
                 return (argv, Some(needs.unwrap_or(Needs::branch("adds words"))));
             }
         }
         let Some(word) = word else { break };
-        let Some(unknown) = word.unknown() else {
-            argv.push(word.known().unwrap_or_default().to_owned());
+        let Some(unknown) = word.first_unknown_piece() else {
+            argv.push(word.as_known_str().unwrap_or_default().to_owned());
             continue;
         };
         let is_file = index == usize::from(!is_without_program);
         let is_value = argv.last().is_some_and(|last| last.starts_with("--") && last.len() > 2 && !last.contains(' '));
-        let starts_known = !word.known_start().is_empty() && !word.known_start().starts_with('-');
-        let is_one_word = word.shape() <= Shape::Field
-            && words.get(index + 1).is_none_or(|next| next.known_start().starts_with("--"))
+        let starts_known = !word.known_prefix().is_empty() && !word.known_prefix().starts_with('-');
+        let is_one_word = word.overall_shape() <= TextShape::Field
+            && words.get(index + 1).is_none_or(|next| next.known_prefix().starts_with("--"))
             && argv.iter().any(|word| word.starts_with("--"));
-        if !(word.shape() == Shape::Word || is_file || is_value || starts_known || is_one_word) {
+        if !(word.overall_shape() == TextShape::Word || is_file || is_value || starts_known || is_one_word) {
             return (argv, Some(unknown.needs.clone()));
         }
         argv.push(format_with_placeholders(word));
@@ -121,45 +125,46 @@ fn render_argv_until_ambiguous(
 /// Returns a conditional word as certain if the preceding option lacks a value without it, since no server would start
 /// then.
 fn find_required_option_value<'t>(
-    conditional_words: &'t [Text],
-    next_word: Option<&Text>,
+    conditional_words: &'t [PartialText],
+    next_word: Option<&PartialText>,
     argv: &[String],
-) -> Option<&'t Text> {
+) -> Option<&'t PartialText> {
     let [word] = conditional_words else { return None };
     let at = argv.iter().rposition(|word| word.starts_with("--"))?;
     let values = argv.len() - 1 - at;
     let takes_two = matches!(argv.get(at).map(String::as_str), Some("--replicaof" | "--slaveof"));
-    let is_last = next_word.is_none_or(|next_word| next_word.known_start().starts_with("--"));
+    let is_last = next_word.is_none_or(|next_word| next_word.known_prefix().starts_with("--"));
     let is_missing = if takes_two { values < 2 } else { values == 0 && is_last };
-    (is_missing && word.known().is_none() && word.shape() <= Shape::Field).then_some(word)
+    (is_missing && word.as_known_str().is_none() && word.overall_shape() <= TextShape::Field).then_some(word)
 }
 
 /// Appends options that a script passes only on some branches, each with an unknown value. Returns false if such an
 /// option could be the previous option's value, or could take the next word as its own value.
 fn try_append_conditional_options(
-    conditional_words: &[Text],
-    next_word: Option<&Text>,
+    conditional_words: &[PartialText],
+    next_word: Option<&PartialText>,
     argv: &mut Vec<String>,
 ) -> bool {
-    let is_option = |word: &Text| word.known().is_some_and(|word| word.starts_with("--") && !word.contains(' '));
+    let is_option =
+        |word: &PartialText| word.as_known_str().is_some_and(|word| word.starts_with("--") && !word.contains(' '));
     let awaits_value = argv.last().is_some_and(|last| last.starts_with("--"));
     if awaits_value || !conditional_words.first().is_some_and(is_option) || !next_word.is_none_or(is_option) {
         return false;
     }
     for word in conditional_words.iter().filter(|word| is_option(word)) {
-        argv.push(word.known().unwrap_or_default().to_owned());
+        argv.push(word.as_known_str().unwrap_or_default().to_owned());
         argv.push("${unknown}".to_owned());
     }
     true
 }
 
 /// Formats a text with a `${…}` placeholder for each unknown part.
-pub(crate) fn format_with_placeholders(text: &Text) -> String {
+pub(crate) fn format_with_placeholders(text: &PartialText) -> String {
     let mut shown = String::new();
     for piece in text.pieces() {
         match piece {
-            Piece::Known(known) => shown.push_str(known),
-            Piece::Unknown(unknown) => {
+            TextPiece::Known(known) => shown.push_str(known),
+            TextPiece::Unknown(unknown) => {
                 let name = if let Needs::Variable(name) = &unknown.needs { name } else { "unknown" };
                 shown.extend(["${", name, "}"]);
             }
@@ -176,7 +181,7 @@ pub(crate) struct FilesAtStart<'w, 's, 'a> {
 
 impl FilesAtStart<'_, '_, '_> {
     /// Looks up the file or folder at `path`. A file that another process writes concurrently is unknown.
-    pub(crate) fn look_up_path(&self, path: &str) -> AtPath {
+    pub(crate) fn look_up_path(&self, path: &str) -> PathEntry {
         if redis::has_placeholder(path.as_bytes()) && path.contains("${") {
             let is_first = self
                 .start_command
@@ -185,12 +190,12 @@ impl FilesAtStart<'_, '_, '_> {
                 .is_some_and(|first| first == path);
             let needs =
                 self.start_command.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
-            return AtPath::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
+            return PathEntry::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
         }
         if let Some(ConcurrentWrite { writer, .. }) =
             self.start_command.concurrent_writes.iter().find(|write| write.path == path)
         {
-            return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(writer));
+            return PathEntry::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(writer));
         }
         self.start_command.files.look_up_path(path, self.world)
     }
@@ -199,13 +204,15 @@ impl FilesAtStart<'_, '_, '_> {
     fn read_config_file(&self, path: &str) -> Result<FileSeen, Needs> {
         match self.look_up_path(path) {
             // The budget is charged twice, because the text is copied again when it is joined with other files.
-            AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
-            AtPath::File(content) => {
+            PathEntry::File(content) if !self.world.budget_meter().lend(2 * content.size_in_bytes()) => {
+                Err(Needs::Budget)
+            }
+            PathEntry::File(content) => {
                 Ok(FileSeen::Text(render_config_with_placeholders(&content, self.world)?.into_bytes()))
             }
-            AtPath::Missing => Ok(FileSeen::Missing),
-            AtPath::Folder => Ok(FileSeen::Folder),
-            AtPath::Unknown(needs) => self.read_config_bundled_in_image(path).ok_or(needs),
+            PathEntry::Missing => Ok(FileSeen::Missing),
+            PathEntry::Folder => Ok(FileSeen::Folder),
+            PathEntry::Unknown(needs) => self.read_config_bundled_in_image(path).ok_or(needs),
         }
     }
 
@@ -240,9 +247,9 @@ impl FilesAtStart<'_, '_, '_> {
             UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
             UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files")
-                .because("the configuration files are too many or too large"),
+                .with_reason_clause("the configuration files are too many or too large"),
             UnseenPart::MoreLines => Needs::thing("a configuration that takes less to read")
-                .because("the configuration is too large to analyse"),
+                .with_reason_clause("the configuration is too large to analyse"),
         }
     }
 
@@ -250,9 +257,9 @@ impl FilesAtStart<'_, '_, '_> {
     /// existing.
     pub(crate) fn has_file(&self, path: &str) -> bool {
         match self.look_up_path(path) {
-            AtPath::File(_) => true,
-            AtPath::Unknown(_) => self.world.is_given(path),
-            AtPath::Missing | AtPath::Folder => false,
+            PathEntry::File(_) => true,
+            PathEntry::Unknown(_) => self.world.is_in_read_only_mount(path),
+            PathEntry::Missing | PathEntry::Folder => false,
         }
     }
 }
@@ -263,24 +270,24 @@ impl redis::Files for FilesAtStart<'_, '_, '_> {
     }
 
     fn list(&self, folder: &str) -> Option<Vec<String>> {
-        self.world.list(folder)
+        self.world.list_folder(folder)
     }
 
     fn take_room(&self, bytes: usize) -> bool {
-        self.world.meter().work(WORK_OF_DIRECTIVE) && self.world.meter().keep(bytes)
+        self.world.budget_meter().work(WORK_OF_DIRECTIVE) && self.world.budget_meter().keep(bytes)
     }
 }
 
 /// Renders a file for the redis.conf parser. An unknown value, and the value of a line that only some branches write,
 /// become `${…}`. Returns the missing input if it is uncertain which directives the file contains.
-fn render_config_with_placeholders(content: &Content, world: &ContainerContext) -> Result<String, Needs> {
+fn render_config_with_placeholders(content: &FileContent, world: &ContainerContext) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
     let mut follows_uncertain = false;
-    for (at, part) in content.parts().iter().enumerate() {
+    for (at, part) in content.segments().iter().enumerate() {
         // Conditional text must consist of whole lines. Otherwise it is unclear which line the adjoining text belongs
         // to.
-        let begins_line = at == 0 || part.text.known_start().starts_with('\n');
+        let begins_line = at == 0 || part.text.known_prefix().starts_with('\n');
         if !begins_line && (follows_uncertain || !part.is_certain) {
             return Err(NEEDS);
         }
@@ -289,21 +296,23 @@ fn render_config_with_placeholders(content: &Content, world: &ContainerContext) 
             append_unconditional_text(&part.text, &mut text, world)?;
             continue;
         }
-        for line in part.text.lines().ok_or(NEEDS)? {
+        for line in part.text.split_before_line_breaks().ok_or(NEEDS)? {
             append_conditional_directive(&line, &mut text).ok_or(NEEDS)?;
         }
     }
     Ok(text)
 }
 
-fn append_unconditional_text(part: &Text, rendered: &mut String, world: &ContainerContext) -> Result<(), Needs> {
+fn append_unconditional_text(part: &PartialText, rendered: &mut String, world: &ContainerContext) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
-            Piece::Known(known) => rendered.push_str(known),
-            Piece::Unknown(unknown) => {
+            TextPiece::Known(known) => rendered.push_str(known),
+            TextPiece::Unknown(unknown) => {
                 let line = rendered.rsplit('\n').next().unwrap_or_default();
                 let names_directive = line.trim_start().contains([' ', '\t']);
-                if !names_directive || (unknown.shape.may_break() && !world.assumes_one_line(line)) {
+                if !names_directive
+                    || (unknown.shape.may_contain_line_break() && !world.assumes_value_has_no_line_break(line))
+                {
                     return Err(unknown.needs.clone());
                 }
                 rendered.push_str(&format_with_placeholders(&unknown.clone().into()));
@@ -315,15 +324,15 @@ fn append_unconditional_text(part: &Text, rendered: &mut String, world: &Contain
 
 /// Appends a line that only some branches write, as its directive with an unknown value. Returns `None` if the
 /// directive is unknown or does more than set a value, as `include` does.
-fn append_conditional_directive(line: &Text, rendered: &mut String) -> Option<()> {
-    let start = line.known_start().trim_start();
-    if (start.is_empty() && line.known().is_some()) || start.starts_with('#') {
+fn append_conditional_directive(line: &PartialText, rendered: &mut String) -> Option<()> {
+    let start = line.known_prefix().trim_start();
+    if (start.is_empty() && line.as_known_str().is_some()) || start.starts_with('#') {
         return Some(());
     }
     let mut words = start.split([' ', '\t', '\n']);
     let name = words.next()?;
     // The directive's name is complete only if known text follows it, or if the whole line is known.
-    if name.len() == start.len() && line.unknown().is_some() {
+    if name.len() == start.len() && line.first_unknown_piece().is_some() {
         return None;
     }
     let second = words.next().unwrap_or_default();

@@ -4,7 +4,7 @@
 use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::has_placeholder;
-use crate::shell::normalise;
+use crate::shell::normalise_path;
 use crate::workload::config::load::missing_input_to_choose_path;
 use crate::workload::config::read::ConfigReading;
 use crate::workload::fact::Fact;
@@ -34,7 +34,7 @@ pub(super) fn read_data_directory(startup: &Startup, reading: &ConfigReading) ->
             .or_else(|| flavours::find_default_data_directory(startup).filter(|_| loaded.files.is_empty())),
     };
     if let Some(directory) = directory {
-        return Fact::Set(normalise(&directory).into_owned());
+        return Fact::Set(normalise_path(&directory).into_owned());
     }
     let image = image_name(text_at(startup.container, "/image"));
     Fact::Unknown(Needs::thing("the directory in which image {} starts its server").with(image))

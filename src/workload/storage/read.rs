@@ -70,7 +70,7 @@ fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ConfigRea
 
 /// Returns a step of a start script whose effect on files is unknown. It may have made the data directory a symlink.
 fn find_unknown_file_changes<'s>(startup: &'s Startup) -> Option<&'s Needs> {
-    startup.process.start_commands.iter().find_map(|command| command.files.unknown_changes())
+    startup.process.start_commands.iter().find_map(|command| command.files.cause_of_unknown_changes())
 }
 
 /// Lists the mounts that a server could write its data set to, each as its path in the object and its volume's name.

@@ -37,7 +37,7 @@ impl VolumeReader<'_> {
         match self.read_volume_source(name) {
             None => Fact::Unknown(
                 Needs::thing("volume {}, which the Pod template does not have")
-                    .because("the Pod template has no volume {}")
+                    .with_reason_clause("the Pod template has no volume {}")
                     .with(name),
             ),
             Some(source) => Fact::Set(Volume {

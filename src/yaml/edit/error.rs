@@ -5,7 +5,7 @@
 pub(crate) enum EditError {
     /// The value, or a collection that contains it, also appears elsewhere through an anchor.
     #[error("`{key}` is shared through a YAML anchor")]
-    Shared {
+    SharedByAnchor {
         /// The key of the shared value.
         key: String,
         /// The byte offset of the shared value's key in the text.
@@ -13,5 +13,5 @@ pub(crate) enum EditError {
     },
     /// The text has a form that the editor does not handle.
     #[error("the layout of this document can't be edited")]
-    Layout,
+    UnsupportedLayout,
 }

@@ -18,38 +18,38 @@ pub(super) fn apply_splices(text: &str, mut splices: Vec<Splice>) -> Option<Stri
     Some(edited)
 }
 
-pub(super) fn before(text: &str, offset: usize) -> &str {
+pub(super) fn text_before(text: &str, offset: usize) -> &str {
     text.get(..offset).unwrap_or_default()
 }
 
-pub(super) fn after(text: &str, offset: usize) -> &str {
+pub(super) fn text_after(text: &str, offset: usize) -> &str {
     text.get(offset..).unwrap_or_default()
 }
 
 /// Returns the offset of the first line break at or after `offset`, or the length of the text if there is none.
-pub(super) fn line_end(text: &str, offset: usize) -> usize {
-    after(text, offset).find(['\r', '\n']).map_or(text.len(), |length| offset + length)
+pub(super) fn find_line_end(text: &str, offset: usize) -> usize {
+    text_after(text, offset).find(['\r', '\n']).map_or(text.len(), |length| offset + length)
 }
 
 /// Returns the text from the start of the line up to `offset`.
-pub(super) fn line_before(text: &str, offset: usize) -> &str {
-    before(text, offset).rsplit('\n').next().unwrap_or_default()
+pub(super) fn line_up_to(text: &str, offset: usize) -> &str {
+    text_before(text, offset).rsplit('\n').next().unwrap_or_default()
 }
 
 /// Returns the indentation of the line that contains `offset`.
-pub(super) fn indentation(text: &str, offset: usize) -> &str {
-    let line = line_before(text, offset);
-    before(line, line.len() - line.trim_start_matches([' ', '\t']).len())
+pub(super) fn line_indentation(text: &str, offset: usize) -> &str {
+    let line = line_up_to(text, offset);
+    text_before(line, line.len() - line.trim_start_matches([' ', '\t']).len())
 }
 
 /// Returns true if only indentation comes before `offset` on its line.
-pub(super) fn starts_line(text: &str, offset: usize) -> bool {
-    before(text, offset).trim_end_matches([' ', '\t']).ends_with('\n')
+pub(super) fn is_first_on_line(text: &str, offset: usize) -> bool {
+    text_before(text, offset).trim_end_matches([' ', '\t']).ends_with('\n')
 }
 
 /// Returns the line break (LF or CRLF) of the line that contains `offset`. A file may mix both kinds.
-pub(super) fn newline_at(text: &str, offset: usize) -> &'static str {
-    let end = line_end(text, offset);
-    let is_crlf = if end < text.len() { after(text, end).starts_with('\r') } else { text.contains("\r\n") };
+pub(super) fn line_break_at(text: &str, offset: usize) -> &'static str {
+    let end = find_line_end(text, offset);
+    let is_crlf = if end < text.len() { text_after(text, end).starts_with('\r') } else { text.contains("\r\n") };
     if is_crlf { "\r\n" } else { "\n" }
 }

@@ -6,16 +6,23 @@ use serde_json::Value;
 use serde_saphyr::granit_parser::ScalarStyle;
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 
-use super::layout::{has_plain_letters, is_plain};
-use super::lines::{Splice, after, before, indentation, line_before, line_end, newline_at};
-use super::node::{Node, Scalar};
+use super::layout::{can_be_unquoted, has_only_plain_scalar_characters};
+use super::lines::{Splice, find_line_end, line_break_at, line_indentation, line_up_to, text_after, text_before};
+use super::node::{Scalar, SourceNode};
 
 /// Returns the text replacements that change a scalar's value to `new_value`; `None` if the whole scalar must be
 /// rewritten.
-pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
+pub(super) fn edit_string_in_place(
+    text: &str,
+    node: &SourceNode,
+    scalar: &Scalar,
+    new_value: &str,
+) -> Option<Vec<Splice>> {
     let old = &*scalar.text;
-    let written = Written { text, node, scalar, letters: align_letters(text, node, scalar)? };
-    if scalar.style == ScalarStyle::Plain && !(new_value.contains(' ') && old.contains(' ') || is_plain(new_value)) {
+    let written = AlignedScalar { text, node, scalar, characters: align_value_with_source(text, node, scalar)? };
+    if scalar.style == ScalarStyle::Plain
+        && !(new_value.contains(' ') && old.contains(' ') || can_be_unquoted(new_value))
+    {
         return None;
     }
     let (old_lines, new_lines): (Vec<&str>, Vec<&str>) = (old.split('\n').collect(), new_value.split('\n').collect());
@@ -27,23 +34,23 @@ pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new_value:
     let (mut splices, mut start) = (Vec::new(), 0);
     for (old, new) in old_lines.iter().zip(&new_lines).take(last + 1) {
         if old != new {
-            let (range, replacement) = find_difference(old, new);
+            let (range, replacement) = find_changed_range(old, new);
             splices.push((
-                written.offset(start + range.start)?..written.offset(start + range.end)?,
-                written.encode(replacement)?,
+                written.to_source_offset(start + range.start)?..written.to_source_offset(start + range.end)?,
+                written.escape_for_style(replacement)?,
             ));
         }
         start += old.len() + 1;
     }
     if !added.is_empty() {
-        splices.push(written.add_lines(start - 1, added)?);
+        splices.push(written.append_lines(start - 1, added)?);
     }
     Some(splices)
 }
 
 /// Returns the text replacements that insert lines into a literal block (`|`). Returns `None` for any other scalar, and
 /// if the new lines are only appended at the end.
-pub(super) fn splice_lines(text: &str, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
+pub(super) fn insert_lines_into_literal_block(text: &str, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
     let header = scalar.header.as_ref().filter(|_| scalar.style == ScalarStyle::Literal)?;
     let old = &*scalar.text;
     let [old_lines, new_lines] =
@@ -52,14 +59,14 @@ pub(super) fn splice_lines(text: &str, scalar: &Scalar, new_value: &str) -> Opti
         return None;
     }
     // `ends` has the end offset of the header's line, and then of each line of the block.
-    let mut ends = vec![line_end(text, header.end)];
+    let mut ends = vec![find_line_end(text, header.end)];
     for _ in &old_lines {
         let end = *ends.last()?;
-        ends.push(line_end(text, end + after(text, end).find('\n')? + 1));
+        ends.push(find_line_end(text, end + text_after(text, end).find('\n')? + 1));
     }
     let (index, first) = old_lines.iter().enumerate().find(|(_, line)| !line.is_empty())?;
-    let indent = line_before(text, *ends.get(index + 1)?).strip_suffix(*first)?;
-    let newline = newline_at(text, header.end);
+    let indent = line_up_to(text, *ends.get(index + 1)?).strip_suffix(*first)?;
+    let newline = line_break_at(text, header.end);
     let mut splices = Vec::new();
     for operation in capture_diff_slices(Algorithm::Myers, &old_lines, &new_lines) {
         let (tag, removed, inserted) = operation.as_tag_tuple();
@@ -74,70 +81,71 @@ pub(super) fn splice_lines(text: &str, scalar: &Scalar, new_value: &str) -> Opti
 
 /// Returns the range of `old` that differs from `new`, and its replacement. An insertion is placed directly after a
 /// word, not after a space.
-fn find_difference<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
-    let suffix = common_length(old.chars().rev().zip(new.chars().rev()));
-    let (old, new) = (before(old, old.len() - suffix), before(new, new.len() - suffix));
-    let prefix = common_length(old.chars().zip(new.chars()));
-    (prefix..old.len(), after(new, prefix))
+fn find_changed_range<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
+    let suffix = common_prefix_bytes(old.chars().rev().zip(new.chars().rev()));
+    let (old, new) = (text_before(old, old.len() - suffix), text_before(new, new.len() - suffix));
+    let prefix = common_prefix_bytes(old.chars().zip(new.chars()));
+    (prefix..old.len(), text_after(new, prefix))
 }
 
-fn common_length(pairs: impl Iterator<Item = (char, char)>) -> usize {
+fn common_prefix_bytes(pairs: impl Iterator<Item = (char, char)>) -> usize {
     pairs.take_while(|(first, second)| first == second).map(|(letter, _)| letter.len_utf8()).sum()
 }
 
 /// A character that is not white space, with its byte range in a scalar's value and in the source text.
-struct Letter {
-    in_value: Range<usize>,
-    in_text: Range<usize>,
+struct AlignedCharacter {
+    value_range: Range<usize>,
+    source_range: Range<usize>,
 }
 
-struct Written<'a> {
+struct AlignedScalar<'a> {
     text: &'a str,
-    node: &'a Node<'a>,
+    node: &'a SourceNode<'a>,
     scalar: &'a Scalar<'a>,
-    letters: Vec<Letter>,
+    characters: Vec<AlignedCharacter>,
 }
 
-impl Written<'_> {
+impl AlignedScalar<'_> {
     /// Converts an offset in the scalar's value to an offset in the source text; `None` unless the offset is next to a
     /// character that is not white space.
-    fn offset(&self, value_offset: usize) -> Option<usize> {
-        let letter = self.letters.get(self.letters.partition_point(|letter| letter.in_value.end < value_offset))?;
-        if letter.in_value.end == value_offset {
-            return Some(letter.in_text.end);
+    fn to_source_offset(&self, value_offset: usize) -> Option<usize> {
+        let letter =
+            self.characters.get(self.characters.partition_point(|letter| letter.value_range.end < value_offset))?;
+        if letter.value_range.end == value_offset {
+            return Some(letter.source_range.end);
         }
-        (letter.in_value.start == value_offset).then_some(letter.in_text.start)
+        (letter.value_range.start == value_offset).then_some(letter.source_range.start)
     }
 
     /// Escapes one line of text for the scalar's style; `None` if the style can't represent the text.
-    fn encode(&self, text: &str) -> Option<String> {
+    fn escape_for_style(&self, text: &str) -> Option<String> {
         match self.scalar.style {
-            ScalarStyle::DoubleQuoted => Some(escape(text)),
+            ScalarStyle::DoubleQuoted => Some(escape_for_double_quotes(text)),
             _ if text.contains(char::is_control) => None,
             ScalarStyle::SingleQuoted => Some(text.replace('\'', "''")),
-            ScalarStyle::Plain => has_plain_letters(text).then(|| text.to_owned()),
+            ScalarStyle::Plain => has_only_plain_scalar_characters(text).then(|| text.to_owned()),
             ScalarStyle::Literal | ScalarStyle::Folded => Some(text.to_owned()),
         }
     }
 
     /// Returns the replacement that appends `lines` after the scalar's last line, which ends at `value_offset`.
-    fn add_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
-        let (first, last) = (self.letters.first()?, self.letters.last()?);
+    fn append_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
+        let (first, last) = (self.characters.first()?, self.characters.last()?);
         let at = if self.scalar.header.is_some() {
-            line_end(self.text, last.in_text.end)
+            find_line_end(self.text, last.source_range.end)
         } else {
-            self.offset(value_offset)?
+            self.to_source_offset(value_offset)?
         };
-        let newline = newline_at(self.text, at);
+        let newline = line_break_at(self.text, at);
         // The last line may be indented further than the block.
-        let own_indent = indentation(&self.scalar.text, last.in_value.start).len();
-        let indent = indentation(self.text, last.in_text.start);
-        let indent = before(indent, indent.len().saturating_sub(own_indent));
-        let is_on_one_line = line_end(self.text, self.node.range.start) >= last.in_text.end;
+        let own_indent = line_indentation(&self.scalar.text, last.value_range.start).len();
+        let indent = line_indentation(self.text, last.source_range.start);
+        let indent = text_before(indent, indent.len().saturating_sub(own_indent));
+        let is_on_one_line = find_line_end(self.text, self.node.range.start) >= last.source_range.end;
         let separator = match self.scalar.style {
             ScalarStyle::DoubleQuoted => "\\n".to_owned(),
             ScalarStyle::Literal => format!("{newline}{indent}"),
-            ScalarStyle::Folded if own_indent == 0 && first.in_value.start == 0 => {
+            ScalarStyle::Folded if own_indent == 0 && first.value_range.start == 0 => {
                 format!("{newline}{newline}{indent}")
             }
             ScalarStyle::SingleQuoted if !is_on_one_line && own_indent == 0 => format!("{newline}{newline}{indent}"),
@@ -145,29 +153,32 @@ impl Written<'_> {
         };
         let mut added = String::new();
         for line in lines {
-            added.extend([separator.as_str(), &self.encode(line)?]);
+            added.extend([separator.as_str(), &self.escape_for_style(line)?]);
         }
         Some((at..at, added))
     }
 }
 
-fn escape(text: &str) -> String {
+fn escape_for_double_quotes(text: &str) -> String {
     let quoted = Value::from(text).to_string();
     quoted.get(1..quoted.len() - 1).unwrap_or_default().to_owned()
 }
 
 /// Pairs each non-blank character of a scalar's value with its range in the source text. This works because every
 /// scalar style keeps those characters in order, and changes only white space.
-fn align_letters(text: &str, node: &Node, scalar: &Scalar) -> Option<Vec<Letter>> {
+fn align_value_with_source(text: &str, node: &SourceNode, scalar: &Scalar) -> Option<Vec<AlignedCharacter>> {
     let quote = usize::from(matches!(scalar.style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted));
     let (mut at, end) = (node.range.start + quote, node.range.end.checked_sub(quote)?);
     let mut in_value = scalar.text.char_indices().filter(|(_, letter)| !letter.is_ascii_whitespace());
     let mut letters = Vec::new();
     while at < end {
-        let (length, is_blank) = measure_letter(after(text, at), scalar.style)?;
+        let (length, is_blank) = measure_first_source_character(text_after(text, at), scalar.style)?;
         if !is_blank {
             let (start, letter) = in_value.next()?;
-            letters.push(Letter { in_value: start..start + letter.len_utf8(), in_text: at..at + length });
+            letters.push(AlignedCharacter {
+                value_range: start..start + letter.len_utf8(),
+                source_range: at..at + length,
+            });
         }
         at += length;
     }
@@ -175,7 +186,7 @@ fn align_letters(text: &str, node: &Node, scalar: &Scalar) -> Option<Vec<Letter>
 }
 
 /// Returns the byte length of the first character or escape sequence of `source`, and true if that is white space.
-fn measure_letter(source: &str, style: ScalarStyle) -> Option<(usize, bool)> {
+fn measure_first_source_character(source: &str, style: ScalarStyle) -> Option<(usize, bool)> {
     Some(match (style, source.as_bytes()) {
         (ScalarStyle::SingleQuoted, [b'\'', ..]) => (2, false),
         (ScalarStyle::DoubleQuoted, [b'\\', b'x', ..]) => (4, false),

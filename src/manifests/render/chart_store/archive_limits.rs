@@ -18,7 +18,7 @@ const MAX_PATH_BYTES: usize = 4096;
 
 /// The limit that a chart exceeds.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
-pub(crate) enum Excess {
+pub(crate) enum ExceededChartLimit {
     #[error("it nests folders more than {MAX_FOLDER_DEPTH} deep, which is the limit for a chart")]
     FolderDepth,
     #[error("it nests archives more than {MAX_ARCHIVE_DEPTH} deep, which is the limit for a chart")]
@@ -31,28 +31,28 @@ pub(crate) enum Excess {
     Bytes,
 }
 
-impl Excess {
+impl ExceededChartLimit {
     /// Returns the exceeded limit that caused an I/O error; `None` if the error has another cause.
-    pub(crate) fn of(error: &io::Error) -> Option<Self> {
+    pub(crate) fn from_io_error(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
 }
 
 /// Checks an archive against the limits without writing anything. A damaged archive passes, because unpacking reports
 /// the damage.
-pub(crate) fn check_archive(archive: &Path) -> Result<(), Excess> {
+pub(crate) fn check_archive_limits(archive: &Path) -> Result<(), ExceededChartLimit> {
     match File::open(archive) {
-        Ok(mut file) => Totals::default().add_archive(&mut file, 1),
+        Ok(mut file) => ArchiveTotals::default().count_archive_contents(&mut file, 1),
         Err(_) => Ok(()),
     }
 }
 
 /// Checks the depth and length of an archive entry's path, which begins with the chart's own folder.
-pub(crate) fn check_path(path: &[u8]) -> Result<(), Excess> {
-    if path.iter().filter(|byte| is_separator(**byte)).count() > MAX_FOLDER_DEPTH + 1 {
-        return Err(Excess::FolderDepth);
+pub(crate) fn check_path_limits(path: &[u8]) -> Result<(), ExceededChartLimit> {
+    if path.iter().filter(|byte| is_path_separator(**byte)).count() > MAX_FOLDER_DEPTH + 1 {
+        return Err(ExceededChartLimit::FolderDepth);
     }
-    if path.len() > MAX_PATH_BYTES { Err(Excess::PathLength) } else { Ok(()) }
+    if path.len() > MAX_PATH_BYTES { Err(ExceededChartLimit::PathLength) } else { Ok(()) }
 }
 
 /// Returns true for a file that Helm unpacks as a subchart.
@@ -62,39 +62,47 @@ pub(crate) fn is_packaged_subchart(path: &Path) -> bool {
 }
 
 /// Returns true for `/` and `\`, because Helm also accepts the path separator of Windows.
-fn is_separator(byte: u8) -> bool {
+fn is_path_separator(byte: u8) -> bool {
     matches!(byte, b'/' | b'\\')
 }
 
 /// The total number of entries and bytes in an archive, including all nested archives.
 #[derive(Default)]
-struct Totals {
+struct ArchiveTotals {
     entries: usize,
     bytes: u64,
 }
 
-impl Totals {
-    fn add_archive(&mut self, packed: &mut dyn Read, nesting_depth: usize) -> Result<(), Excess> {
+impl ArchiveTotals {
+    fn count_archive_contents(
+        &mut self,
+        packed: &mut dyn Read,
+        nesting_depth: usize,
+    ) -> Result<(), ExceededChartLimit> {
         if nesting_depth > MAX_ARCHIVE_DEPTH {
-            return Err(Excess::ArchiveDepth);
+            return Err(ExceededChartLimit::ArchiveDepth);
         }
         let allowed = MAX_BYTES.saturating_sub(self.bytes);
         let mut archive = Archive::new(MultiGzDecoder::new(packed).take(allowed));
         let mut folders = BTreeSet::new();
         for mut entry in archive.entries().into_iter().flatten().map_while(Result::ok) {
-            check_path(&entry.path_bytes())?;
+            check_path_limits(&entry.path_bytes())?;
             let path = String::from_utf8_lossy(&entry.path_bytes()).replace('\\', "/");
-            self.add_path(&mut folders, &path)?;
+            self.count_entry_and_parent_folders(&mut folders, &path)?;
             if is_packaged_subchart(Path::new(&path)) {
-                self.add_archive(&mut entry, nesting_depth + 1)?;
+                self.count_archive_contents(&mut entry, nesting_depth + 1)?;
             }
         }
         self.bytes += allowed - archive.into_inner().limit();
-        if self.bytes >= MAX_BYTES { Err(Excess::Bytes) } else { Ok(()) }
+        if self.bytes >= MAX_BYTES { Err(ExceededChartLimit::Bytes) } else { Ok(()) }
     }
 
     /// Counts an entry and each parent folder not yet seen, because an archive need not list its folders.
-    fn add_path(&mut self, seen_folders: &mut BTreeSet<String>, mut path: &str) -> Result<(), Excess> {
+    fn count_entry_and_parent_folders(
+        &mut self,
+        seen_folders: &mut BTreeSet<String>,
+        mut path: &str,
+    ) -> Result<(), ExceededChartLimit> {
         self.entries += 1;
         while let Some((folder, _)) = path.rsplit_once('/')
             && seen_folders.insert(folder.to_owned())
@@ -102,6 +110,6 @@ impl Totals {
             self.entries += 1;
             path = folder;
         }
-        if self.entries > MAX_ENTRIES { Err(Excess::Entries) } else { Ok(()) }
+        if self.entries > MAX_ENTRIES { Err(ExceededChartLimit::Entries) } else { Ok(()) }
     }
 }

@@ -1,15 +1,15 @@
 //! A reference from a release or a dependency to a chart in a Helm repository or an OCI registry.
 
-use super::version::Range;
-use crate::manifests::render::obstacle::hide_quoted;
+use super::version::VersionRange;
+use crate::manifests::render::obstacle::redact_credentials_and_quoted_input;
 
 /// The prefix that replaces the URL scheme if only the name of the chart's source object is known.
-const UNREAD: &str = "unread-source:";
+const MISSING_SOURCE_PREFIX: &str = "unread-source:";
 /// The hosts on which the first segment of the URL path names the publisher.
 const SHARED_HOSTS: [&str; 9] =
     ["github", "githubusercontent", "gitlab", "bitbucket", "codeberg", "ghcr", "docker", "quay", "artifacthub"];
 /// The suffixes that publishers add to their names, as in `bitnamicharts`.
-const AFFIXES: [&str; 6] = ["charts", "chart", "helm", "legacy", "labs", "io"];
+const PUBLISHER_SUFFIXES: [&str; 6] = ["charts", "chart", "helm", "legacy", "labs", "io"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RemoteChart {
@@ -23,17 +23,17 @@ pub(crate) struct RemoteChart {
 
 impl RemoteChart {
     /// Creates a chart reference whose source object, such as `HelmRepository bitnami`, is not among the manifests.
-    pub(crate) fn of_unread_source(source_name: &str, name: String, version: String) -> Self {
-        Self { repository: format!("{UNREAD}{source_name}"), name, version, is_plain_http: false }
+    pub(crate) fn with_missing_source_object(source_name: &str, name: String, version: String) -> Self {
+        Self { repository: format!("{MISSING_SOURCE_PREFIX}{source_name}"), name, version, is_plain_http: false }
     }
 
-    pub(crate) fn unread_source(&self) -> Option<&str> {
-        self.repository.strip_prefix(UNREAD)
+    pub(crate) fn missing_source_object_name(&self) -> Option<&str> {
+        self.repository.strip_prefix(MISSING_SOURCE_PREFIX)
     }
 
-    pub(crate) fn title(&self) -> String {
+    pub(crate) fn format_name_and_version(&self) -> String {
         let name = if self.name.is_empty() { &self.repository } else { &self.name };
-        hide_quoted(format!("{name} {}", self.version).trim())
+        redact_credentials_and_quoted_input(format!("{name} {}", self.version).trim())
     }
 
     /// Returns the name that the chart has in its `Chart.yaml`, which is the last segment of the chart's address.
@@ -54,17 +54,17 @@ impl RemoteChart {
     }
 
     /// Returns true if the chart's address names one of `publishers`, either in the host or as a folder of a mirror.
-    pub(crate) fn is_from(&self, publishers: &[String]) -> bool {
+    pub(crate) fn is_from_any_publisher(&self, publishers: &[String]) -> bool {
         let address = format!("{}/{}", self.repository, self.name);
         let above = address.trim_end_matches('/').rsplit_once('/').map_or("", |(above, _)| above);
-        above.split(['/', '.', ':', '@', ' ']).any(|word| publishers.contains(&simplify(word)))
+        above.split(['/', '.', ':', '@', ' ']).any(|word| publishers.contains(&normalize_publisher_name(word)))
     }
 
     /// Returns the arguments with which `helm pull` downloads the chart. Helm can't pull a tag that is not a version,
     /// so it then gets the newest version.
-    pub(crate) fn arguments(&self) -> Vec<String> {
+    pub(crate) fn to_helm_pull_arguments(&self) -> Vec<String> {
         let mut arguments = Vec::new();
-        if !self.version.is_empty() && !self.has_digest() && Range::parse(&self.version).is_some() {
+        if !self.version.is_empty() && !self.has_digest() && VersionRange::parse(&self.version).is_some() {
             let version = self.version.split('@').next().unwrap_or_default();
             arguments.push(format!("--version={}", version.replace('_', "+")));
         }
@@ -90,7 +90,7 @@ impl RemoteChart {
 }
 
 /// Returns the publisher in a URL: `bitnami` for both `https://bitnami.com` and `https://github.com/bitnami/charts`.
-pub(crate) fn find_publisher(url: &str) -> Option<String> {
+pub(crate) fn parse_publisher_from_url(url: &str) -> Option<String> {
     let mut parts = url.split_once("://").map_or(url, |(_, rest)| rest).split('/');
     let labels: Vec<&str> = parts.next()?.split('.').collect();
     let owner = match labels.as_slice() {
@@ -99,14 +99,14 @@ pub(crate) fn find_publisher(url: &str) -> Option<String> {
         [.., owner, "co" | "com", _] | [.., owner, _] => owner,
         _ => return None,
     };
-    Some(simplify(owner)).filter(|owner| !owner.is_empty())
+    Some(normalize_publisher_name(owner)).filter(|owner| !owner.is_empty())
 }
 
 /// Normalizes a publisher's name, so that `bitnami` equals `bitnamicharts`, and `bjw-s` equals `bjw-s-labs`.
-fn simplify(name: &str) -> String {
+fn normalize_publisher_name(name: &str) -> String {
     let name = name.to_ascii_lowercase().replace(['-', '_'], "");
     let mut rest = name.as_str();
-    for affix in AFFIXES {
+    for affix in PUBLISHER_SUFFIXES {
         rest = rest.strip_suffix(affix).unwrap_or(rest);
     }
     rest.to_owned()

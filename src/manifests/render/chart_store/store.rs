@@ -14,13 +14,13 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::archive::read_chart_yaml;
-use super::archive_limits::Excess;
-use super::remote_chart::{RemoteChart, find_publisher};
-use super::version::{Range, measure_distance, parse_version};
-use crate::manifests::boundary::Boundary;
+use super::archive_limits::ExceededChartLimit;
+use super::remote_chart::{RemoteChart, parse_publisher_from_url};
+use super::version::{VersionRange, measure_version_distance, parse_version};
+use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::CHART;
-use crate::manifests::render::sources::paths::{Named, NotFound};
-use crate::manifests::render::trace::layer::{Layer, scalar};
+use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError};
+use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
 
 /// The maximum number of folder levels that are searched for charts.
 const MAX_DEPTH: usize = 4;
@@ -37,7 +37,7 @@ pub(crate) struct ChartStore {
 /// An unpacked or packaged chart.
 #[derive(Debug, Clone)]
 pub(crate) struct StoredChart {
-    pub(crate) place: Named,
+    pub(crate) place: ReadablePath,
     name: String,
     pub(crate) version: Version,
     /// The publishers that appear in the URLs of the chart's `Chart.yaml`.
@@ -46,33 +46,34 @@ pub(crate) struct StoredChart {
 
 /// The quality of the match between an available chart and the requested chart, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fit {
-    Wanted,
+pub(crate) enum ChartMatchQuality {
+    AsRequested,
     /// The chart has the requested version, but names no publisher.
-    Anonymous,
+    NoPublisher,
     OtherVersion,
     /// The chart has the requested version, but names another publisher. The requested address may be a mirror.
     OtherPublisher,
-    AnonymousOtherVersion,
+    NoPublisherOtherVersion,
     /// The chart has only its name in common with the requested chart.
-    Namesake,
+    SameNameOnly,
 }
 
 /// An available chart that was chosen for a request, with the quality of the match.
-pub(crate) struct Choice {
+pub(crate) struct ChosenChart {
     pub(crate) chart: StoredChart,
-    pub(crate) fit: Fit,
+    pub(crate) fit: ChartMatchQuality,
     pub(crate) is_cached: bool,
 }
 
 impl ChartStore {
     /// Creates a store of the charts in `chart_folders`. An error message names the offending file and the reason.
-    pub(crate) fn open(chart_folders: &[PathBuf], cache: Option<PathBuf>) -> Result<Self, String> {
-        let (boundary, mut search) = (Boundary::around(chart_folders), Search::default());
+    pub(crate) fn from_folders(chart_folders: &[PathBuf], cache: Option<PathBuf>) -> Result<Self, String> {
+        let (boundary, mut search) = (PathBoundary::from_enclosing_repositories(chart_folders), ChartSearch::default());
         for folder in chart_folders {
             let (name, before) = (folder.display(), search.charts.len());
-            let place = Named::new(folder, &boundary).ok_or_else(|| format!("{name}: there is no such folder"))?;
-            search.add(&place, MAX_DEPTH)?;
+            let place =
+                ReadablePath::new(folder, &boundary).ok_or_else(|| format!("{name}: there is no such folder"))?;
+            search.collect_charts_under(&place, MAX_DEPTH)?;
             if search.charts.len() == before {
                 return Err(format!("{name}: it holds no chart; expected folders with a Chart.yaml, or .tgz files"));
             }
@@ -81,20 +82,21 @@ impl ChartStore {
     }
 
     /// Adds to the store the dependencies that are in the `charts/` subfolder of each given chart.
-    pub(crate) fn add_dependencies(&mut self, chart_folders: impl IntoIterator<Item = PathBuf>) {
-        let mut search = Search { charts: self.charts.to_vec(), ..Search::default() };
+    pub(crate) fn add_vendored_dependencies(&mut self, chart_folders: impl IntoIterator<Item = PathBuf>) {
+        let mut search = ChartSearch { charts: self.charts.to_vec(), ..ChartSearch::default() };
         for folder in chart_folders {
-            let chart = Named::new(&folder, &Boundary::of_folder(folder.clone()));
-            if let Some(dependencies) = chart.and_then(|chart| chart.join("charts")) {
-                let _ = search.add(&dependencies, 1); // Rendering the chart reports an invalid dependency.
+            let chart = ReadablePath::new(&folder, &PathBoundary::from_folder(folder.clone()));
+            if let Some(dependencies) = chart.and_then(|chart| chart.join_existing("charts")) {
+                let _ = search.collect_charts_under(&dependencies, 1); // Rendering the chart reports an invalid dependency.
             }
         }
         self.charts = search.charts.into();
     }
 
     /// Lists the folder of each unpacked chart's newest version.
-    pub(in crate::manifests::render) fn list_newest_folders(&self) -> Vec<Named> {
-        let mut charts: Vec<&StoredChart> = self.charts.iter().filter(|chart| !is_archive(&chart.place)).collect();
+    pub(in crate::manifests::render) fn list_folders_of_newest_charts(&self) -> Vec<ReadablePath> {
+        let mut charts: Vec<&StoredChart> =
+            self.charts.iter().filter(|chart| !is_chart_archive(&chart.place)).collect();
         charts.sort_by_key(|&chart| (&chart.name, &chart.publishers, Reverse(&chart.version)));
         charts.dedup_by(|older, newer| older.name == newer.name && older.publishers == newer.publishers);
         charts.into_iter().map(|chart| chart.place.clone()).collect()
@@ -102,60 +104,74 @@ impl ChartStore {
 
     /// Finds the canonical folder of the newest unpacked chart with this name; `None` if several publishers have such a
     /// chart.
-    pub(crate) fn find_folder(&self, chart_name: &str) -> Option<PathBuf> {
+    pub(crate) fn find_folder_of_newest_chart(&self, chart_name: &str) -> Option<PathBuf> {
         let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == chart_name).collect();
-        let mut folders = self.list_newest_folders();
-        folders.retain(|folder| named.iter().any(|chart| chart.place.real == folder.real));
-        if folders.len() == 1 { folders.pop().map(|folder| folder.real) } else { None }
+        let mut folders = self.list_folders_of_newest_charts();
+        folders.retain(|folder| named.iter().any(|chart| chart.place.canonical == folder.canonical));
+        if folders.len() == 1 { folders.pop().map(|folder| folder.canonical) } else { None }
     }
 
     /// Chooses the newest available chart in the requested version range, or else the chart with the nearest version.
-    pub(in crate::manifests::render) fn choose(&self, requested: &RemoteChart) -> Option<Choice> {
-        let range = Range::parse(&requested.version);
+    pub(in crate::manifests::render) fn choose_best_match(&self, requested: &RemoteChart) -> Option<ChosenChart> {
+        let range = VersionRange::parse(&requested.version);
         let is_allowed = |chart: &StoredChart| range.as_ref().is_some_and(|range| range.allows(&chart.version));
         let mut choices = Vec::new();
         for chart in self.charts.iter().filter(|chart| chart.name == requested.chart_name()) {
-            let fit = match (is_allowed(chart), requested.is_from(&chart.publishers), chart.publishers.is_empty()) {
-                (true, true, _) => Fit::Wanted,
-                (true, false, true) => Fit::Anonymous,
-                (true, false, false) if range.as_ref().is_some_and(Range::has_upper_bound) => Fit::OtherPublisher,
-                (false, true, _) => Fit::OtherVersion,
-                (false, false, true) => Fit::AnonymousOtherVersion,
-                (_, false, false) => Fit::Namesake,
+            let fit = match (
+                is_allowed(chart),
+                requested.is_from_any_publisher(&chart.publishers),
+                chart.publishers.is_empty(),
+            ) {
+                (true, true, _) => ChartMatchQuality::AsRequested,
+                (true, false, true) => ChartMatchQuality::NoPublisher,
+                (true, false, false) if range.as_ref().is_some_and(VersionRange::has_upper_bound) => {
+                    ChartMatchQuality::OtherPublisher
+                }
+                (false, true, _) => ChartMatchQuality::OtherVersion,
+                (false, false, true) => ChartMatchQuality::NoPublisherOtherVersion,
+                (_, false, false) => ChartMatchQuality::SameNameOnly,
             };
-            choices.push(Choice { chart: chart.clone(), fit, is_cached: false });
+            choices.push(ChosenChart { chart: chart.clone(), fit, is_cached: false });
         }
-        for chart in self.list_cached(requested) {
-            let fit = if is_allowed(&chart) || requested.has_digest() { Fit::Wanted } else { Fit::OtherVersion };
-            choices.push(Choice { chart, fit, is_cached: true });
+        for chart in self.list_cached_versions(requested) {
+            let fit = if is_allowed(&chart) || requested.has_digest() {
+                ChartMatchQuality::AsRequested
+            } else {
+                ChartMatchQuality::OtherVersion
+            };
+            choices.push(ChosenChart { chart, fit, is_cached: true });
         }
-        let target = range.as_ref().and_then(Range::first_version);
-        choices.into_iter().min_by_key(|Choice { chart, fit, .. }| {
+        let target = range.as_ref().and_then(VersionRange::first_mentioned_version);
+        choices.into_iter().min_by_key(|ChosenChart { chart, fit, .. }| {
             let distance =
-                target.as_ref().filter(|_| !is_allowed(chart)).map(|to| measure_distance(&chart.version, to));
+                target.as_ref().filter(|_| !is_allowed(chart)).map(|to| measure_version_distance(&chart.version, to));
             (*fit, distance, Reverse(chart.version.clone()))
         })
     }
 
     /// Copies a downloaded chart into the cache atomically.
-    pub(in crate::manifests::render) fn keep(&self, requested: &RemoteChart, download: &StoredChart) -> io::Result<()> {
-        let Some(folder) = self.cache_of(requested) else { return Ok(()) };
+    pub(in crate::manifests::render) fn save_download_to_cache(
+        &self,
+        requested: &RemoteChart,
+        download: &StoredChart,
+    ) -> io::Result<()> {
+        let Some(folder) = self.cache_folder_for(requested) else { return Ok(()) };
         let mut builder = fs::DirBuilder::new();
         // Only the user may read the cache folder, because a chart may be private.
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(&folder)?;
         let mut copy = tempfile::NamedTempFile::new_in(&folder)?;
-        io::copy(&mut fs::File::open(&download.place.real)?, &mut copy)?;
+        io::copy(&mut fs::File::open(&download.place.canonical)?, &mut copy)?;
         copy.persist(folder.join(format!("{}.tgz", download.version)))?;
         Ok(())
     }
 
-    fn list_cached(&self, requested: &RemoteChart) -> Vec<StoredChart> {
-        self.cache_of(requested).map(|folder| list_archives(&folder)).unwrap_or_default()
+    fn list_cached_versions(&self, requested: &RemoteChart) -> Vec<StoredChart> {
+        self.cache_folder_for(requested).map(|folder| list_packaged_charts(&folder)).unwrap_or_default()
     }
 
-    fn cache_of(&self, requested: &RemoteChart) -> Option<PathBuf> {
+    fn cache_folder_for(&self, requested: &RemoteChart) -> Option<PathBuf> {
         let address = json!([requested.repository.trim_end_matches('/'), requested.name, requested.is_plain_http]);
         let key: String = Sha256::digest(address.to_string()).iter().map(|byte| format!("{byte:02x}")).collect();
         Some(self.cache.as_ref()?.join(key))
@@ -163,47 +179,50 @@ impl ChartStore {
 }
 
 /// Lists the packaged charts in a folder of downloads. A damaged archive is omitted, so that it is downloaded again.
-pub(crate) fn list_archives(folder: &Path) -> Vec<StoredChart> {
-    let boundary = Boundary::of_folder(folder.to_owned());
+pub(crate) fn list_packaged_charts(folder: &Path) -> Vec<StoredChart> {
+    let boundary = PathBoundary::from_folder(folder.to_owned());
     let files = fs::read_dir(folder).into_iter().flatten().flatten();
-    let archives = files.filter_map(|entry| Named::new(&entry.path(), &boundary)).filter(is_archive);
-    archives.filter_map(|archive| StoredChart::read(&archive).ok()).collect()
+    let archives = files.filter_map(|entry| ReadablePath::new(&entry.path(), &boundary)).filter(is_chart_archive);
+    archives.filter_map(|archive| StoredChart::read_from_folder_or_archive(&archive).ok()).collect()
 }
 
-fn is_archive(path: &Named) -> bool {
-    let name = path.name.to_string_lossy();
-    (name.ends_with(".tgz") || name.ends_with(".tar.gz")) && path.real.is_file()
+fn is_chart_archive(path: &ReadablePath) -> bool {
+    let name = path.display_path.to_string_lossy();
+    (name.ends_with(".tgz") || name.ends_with(".tar.gz")) && path.canonical.is_file()
 }
 
 #[derive(Default)]
-struct Search {
+struct ChartSearch {
     charts: Vec<StoredChart>,
     entries: usize,
 }
 
-impl Search {
-    fn add(&mut self, path: &Named, remaining_depth: usize) -> Result<(), String> {
-        if is_archive(path) || path.real.join(CHART).is_file() {
-            self.charts.push(StoredChart::read(path).map_err(|reason| format!("{}: {reason}", path.label()))?);
+impl ChartSearch {
+    fn collect_charts_under(&mut self, path: &ReadablePath, remaining_depth: usize) -> Result<(), String> {
+        if is_chart_archive(path) || path.canonical.join(CHART).is_file() {
+            self.charts.push(
+                StoredChart::read_from_folder_or_archive(path)
+                    .map_err(|reason| format!("{}: {reason}", path.display_name()))?,
+            );
             return Ok(());
         }
-        if remaining_depth == 0 || !path.real.is_dir() {
+        if remaining_depth == 0 || !path.canonical.is_dir() {
             return Ok(());
         }
-        let listed = fs::read_dir(&path.real).map_err(|error| format!("{}: {error}", path.label()))?;
+        let listed = fs::read_dir(&path.canonical).map_err(|error| format!("{}: {error}", path.display_name()))?;
         let mut entries: Vec<fs::DirEntry> = listed.flatten().collect();
         entries.retain(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
         entries.sort_by_key(fs::DirEntry::file_name);
         self.entries += entries.len();
         if self.entries > MAX_ENTRIES {
-            return Err(format!("{}: more than {MAX_ENTRIES} files are no part of a chart", path.label()));
+            return Err(format!("{}: more than {MAX_ENTRIES} files are no part of a chart", path.display_name()));
         }
         for entry in entries {
-            match path.find_entry(&entry) {
-                Ok(below) => self.add(&below, remaining_depth - 1)?,
-                Err(NotFound::Absent) => {}
-                Err(NotFound::Outside) => {
-                    let link = path.name.join(entry.file_name());
+            match path.resolve_dir_entry(&entry) {
+                Ok(below) => self.collect_charts_under(&below, remaining_depth - 1)?,
+                Err(ResolvePathError::Absent) => {}
+                Err(ResolvePathError::Outside) => {
+                    let link = path.display_path.join(entry.file_name());
                     return Err(format!("{}: this link leads out; name its target with --charts", link.display()));
                 }
             }
@@ -213,33 +232,33 @@ impl Search {
 }
 
 impl StoredChart {
-    fn read(place: &Named) -> Result<Self, String> {
-        let text = if place.real.is_file() {
-            read_chart_yaml(&place.real).map_err(|error| describe_bad_archive(&error))?
+    fn read_from_folder_or_archive(place: &ReadablePath) -> Result<Self, String> {
+        let text = if place.canonical.is_file() {
+            read_chart_yaml(&place.canonical).map_err(|error| describe_bad_archive(&error))?
         } else {
-            place.join(CHART).and_then(|file| file.read()).ok_or("its Chart.yaml can't be read")?
+            place.join_existing(CHART).and_then(|file| file.read_text()).ok_or("its Chart.yaml can't be read")?
         };
-        let documents = Layer::new(Arc::new(Value::from(text)), None).embedded();
+        let documents = YamlLayer::new(Arc::new(Value::from(text)), None).parse_embedded_yaml();
         let fields = documents.first().ok_or("its Chart.yaml is empty or is not valid YAML")?;
-        let name = fields.text("name");
-        let version = parse_version(&fields.text("version")).filter(|_| !name.is_empty());
+        let name = fields.scalar_text_at("name");
+        let version = parse_version(&fields.scalar_text_at("version")).filter(|_| !name.is_empty());
         let version = version.ok_or("its Chart.yaml needs a name, and a version such as 1.2.3")?;
         Ok(Self { place: place.clone(), name, version, publishers: list_publishers(fields) })
     }
 }
 
 /// Lists the publishers that appear in the home, source and maintainer URLs of a `Chart.yaml`.
-pub(crate) fn list_publishers(chart_yaml: &Layer) -> Vec<String> {
-    let mut addresses = vec![chart_yaml.text("home")];
-    addresses.extend(chart_yaml.items("sources").iter().filter_map(|source| scalar(&source.value)));
-    addresses.extend(chart_yaml.items("maintainers").iter().map(|maintainer| maintainer.text("url")));
-    addresses.iter().filter_map(|address| find_publisher(address)).collect()
+pub(crate) fn list_publishers(chart_yaml: &YamlLayer) -> Vec<String> {
+    let mut addresses = vec![chart_yaml.scalar_text_at("home")];
+    addresses.extend(chart_yaml.list_items_at("sources").iter().filter_map(|source| scalar_to_string(&source.value)));
+    addresses.extend(chart_yaml.list_items_at("maintainers").iter().map(|maintainer| maintainer.scalar_text_at("url")));
+    addresses.iter().filter_map(|address| parse_publisher_from_url(address)).collect()
 }
 
 /// Formats the reason why an archive can't be read. The cause is shortened, because `tar` errors quote the bytes of a
 /// bad header.
 pub(crate) fn describe_bad_archive(error: &io::Error) -> String {
-    if let Some(excess) = Excess::of(error) {
+    if let Some(excess) = ExceededChartLimit::from_io_error(error) {
         return excess.to_string();
     }
     let cause = error.to_string();

@@ -13,18 +13,18 @@ pub(crate) fn parse_version(text: &str) -> Option<Version> {
 
 /// The versions that a release or a dependency accepts.
 #[derive(Debug)]
-pub(crate) struct Range {
+pub(crate) struct VersionRange {
     /// The alternatives that `||` separates. A version must meet all conditions of at least one alternative.
-    alternatives: Vec<Vec<Condition>>,
+    alternatives: Vec<Vec<VersionCondition>>,
 }
 
 #[derive(Debug)]
-struct Condition {
+struct VersionCondition {
     comparator: Comparator,
     is_negated: bool,
 }
 
-impl Range {
+impl VersionRange {
     /// Parses a version range; `None` for other text, such as the tag `stable`. An empty text accepts every stable
     /// version.
     pub(crate) fn parse(text: &str) -> Option<Self> {
@@ -35,14 +35,15 @@ impl Range {
     pub(crate) fn allows(&self, version: &Version) -> bool {
         self.alternatives.iter().any(|conditions| {
             let takes_prereleases = conditions.iter().any(|condition| !condition.comparator.pre.is_empty());
-            (version.pre.is_empty() || takes_prereleases) && conditions.iter().all(|condition| condition.holds(version))
+            (version.pre.is_empty() || takes_prereleases)
+                && conditions.iter().all(|condition| condition.is_met_by(version))
         })
     }
 
     /// Returns true if the range names exactly one version, so that a newly published chart can't change its meaning.
     pub(crate) fn is_exact(&self) -> bool {
         let [conditions] = self.alternatives.as_slice() else { return false };
-        let [Condition { comparator, is_negated: false }] = conditions.as_slice() else { return false };
+        let [VersionCondition { comparator, is_negated: false }] = conditions.as_slice() else { return false };
         comparator.op == Op::Exact && comparator.patch.is_some()
     }
 
@@ -51,14 +52,14 @@ impl Range {
     }
 
     /// Returns the first version that is written in the range, with zeros for missing numbers.
-    pub(crate) fn first_version(&self) -> Option<Version> {
+    pub(crate) fn first_mentioned_version(&self) -> Option<Version> {
         let Comparator { major, minor, patch, .. } = &self.alternatives.iter().flatten().next()?.comparator;
         Some(Version::new(*major, minor.unwrap_or(0), patch.unwrap_or(0)))
     }
 }
 
-impl Condition {
-    fn holds(&self, version: &Version) -> bool {
+impl VersionCondition {
+    fn is_met_by(&self, version: &Version) -> bool {
         // The `semver` crate compares a prerelease only with prereleases of the same version, but Helm compares it with
         // all versions.
         let Comparator { major, minor, patch, .. } = self.comparator;
@@ -68,7 +69,7 @@ impl Condition {
     }
 }
 
-fn parse_conditions(text: &str) -> Option<Vec<Condition>> {
+fn parse_conditions(text: &str) -> Option<Vec<VersionCondition>> {
     let text = text.split_once(" - ").map_or_else(|| text.to_owned(), |(low, high)| format!(">={low} <={high}"));
     let (mut conditions, mut operator) = (Vec::new(), String::new());
     for word in text.split([' ', ',']) {
@@ -90,14 +91,14 @@ fn parse_conditions(text: &str) -> Option<Vec<Condition>> {
             other => other,
         };
         let comparator = Comparator::parse(&format!("{known}{version}")).ok()?;
-        conditions.push(Condition { comparator, is_negated: written == "!=" });
+        conditions.push(VersionCondition { comparator, is_negated: written == "!=" });
     }
     Some(conditions)
 }
 
 /// Returns a sort key for the distance of `version` from `target`. The first version number that differs has the most
 /// weight.
-pub(crate) fn measure_distance(version: &Version, target: &Version) -> [u64; 3] {
+pub(crate) fn measure_version_distance(version: &Version, target: &Version) -> [u64; 3] {
     // Among versions below the target, higher minor and patch numbers are nearer. Above the target, lower numbers are
     // nearer.
     let towards = |number: u64| if version < target { u64::MAX - number } else { number };
@@ -130,9 +131,9 @@ mod tests {
             (">=2.0.0-0", "3.0.0-rc.1", "1.9.0"),
             ("1.0.0-rc.2", "1.0.0-rc.2", "1.0.0-rc.1"),
         ] {
-            let allows = |version| Range::parse(range).unwrap().allows(&parse_version(version).unwrap());
+            let allows = |version| VersionRange::parse(range).unwrap().allows(&parse_version(version).unwrap());
             assert_eq!((allows(inside), allows(outside)), (true, false), "{range}");
         }
-        assert!(["stable", "sha256:ab", "${VERSION}"].iter().all(|tag| Range::parse(tag).is_none()));
+        assert!(["stable", "sha256:ab", "${VERSION}"].iter().all(|tag| VersionRange::parse(tag).is_none()));
     }
 }

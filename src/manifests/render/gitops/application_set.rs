@@ -5,26 +5,29 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::argo::{find_values_path, list_sources, read_application};
-use super::expressions::{Parameters, fill, fill_defaults, map_expressions, name_of, split_expression};
-use super::fields::list_source_paths;
-use super::file_pattern::{Wanted, find_matching, split_pattern};
-use super::generators::{Generated, generate};
-use super::release::{Installer, Release};
+use super::argo::{find_values_path_in_repository, list_application_sources, read_application_releases};
+use super::expressions::{
+    ApplicationParameters, replace_template_expressions, split_at_first_expression, strip_leading_dots,
+    substitute_default_calls, substitute_parameters,
+};
+use super::fields::list_source_field_paths;
+use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_at_wildcard_folder};
+use super::generators::{GeneratedApplication, generate_applications};
+use super::release::{ChartInstaller, DeclaredRelease};
 use crate::manifests::files::CHART;
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::trace::layer::{Layer, scalar};
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
 
 /// The keywords and functions of Go templates that may add or remove whole YAML keys.
-const STRUCTURAL: [&str; 11] =
+const STRUCTURAL_KEYWORDS: [&str; 11] =
     ["if", "else", "end", "range", "with", "template", "toYaml", "toJson", "indent", "nindent", ":="];
 /// The prefixes of template expressions that are meant for the chart's `tpl` function rather than for Argo CD.
-const OF_HELM: [&str; 5] = [".Release.", ".Values.", ".Chart.", "include ", "template "];
+const HELM_EXPRESSION_PREFIXES: [&str; 5] = [".Release.", ".Values.", ".Chart.", "include ", "template "];
 
-pub(crate) fn read_application_set(installer: &Installer) -> Vec<Release> {
-    let Some(shared) = installer.object.below("spec/template") else { return Vec::new() };
-    let mut generators = installer.object.items("spec/generators");
+pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRelease> {
+    let Some(shared) = installer.object.subtree_at_path("spec/template") else { return Vec::new() };
+    let mut generators = installer.object.list_items_at("spec/generators");
     if generators.is_empty() {
         generators.push(shared.with_value(Value::Null));
     }
@@ -34,37 +37,39 @@ pub(crate) fn read_application_set(installer: &Installer) -> Vec<Release> {
         for overrides in
             generator.value.as_object().into_iter().flatten().filter_map(|(_, fields)| fields.get("template"))
         {
-            merge(&mut template, overrides);
+            merge_non_empty_values(&mut template, overrides);
         }
         // Git generators search files only if the template has Helm settings or a chart, because the normal folder
         // search renders the other folders. A generator that names a Redis server always runs, or that server would
         // count as not judged.
-        let sources = list_sources(&shared.with_value(template.clone()));
-        let searches_files =
-            sources.iter().any(|source| source.below("helm").is_some() || source.below("chart").is_some())
-                || sign_of_parameters(&generator.value) == Sign::Server;
+        let sources = list_application_sources(&shared.with_value(template.clone()));
+        let searches_files = sources
+            .iter()
+            .any(|source| source.subtree_at_path("helm").is_some() || source.subtree_at_path("chart").is_some())
+            || find_redis_evidence_in_parameters(&generator.value) == RedisLikelihood::Server;
         let first = releases.len();
-        for Generated { parameters, minimum_ruleset: since, is_partial } in
-            generate(installer, generator, searches_files)
+        for GeneratedApplication { parameters, minimum_ruleset: since, is_partial } in
+            generate_applications(installer, generator, searches_files)
         {
-            let filled = fill(&template, &parameters);
-            let has_defaults = !is_partial && installer.object.text("spec/goTemplate") == "true";
+            let filled = substitute_parameters(&template, &parameters);
+            let has_defaults = !is_partial && installer.object.scalar_text_at("spec/goTemplate") == "true";
             let application =
-                shared.with_value(if has_defaults { fill_defaults(&filled, &parameters) } else { filled });
+                shared.with_value(if has_defaults { substitute_default_calls(&filled, &parameters) } else { filled });
             let known_parameters =
                 if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
-            for application in fill_from_files(installer, application) {
-                for mut release in read_filled(installer, &application, &known_parameters) {
-                    release.since = release.since.max(since);
+            for application in expand_application_per_values_file(installer, application) {
+                for mut release in read_generated_application(installer, &application, &known_parameters) {
+                    release.minimum_ruleset = release.minimum_ruleset.max(since);
                     releases.push(release);
                 }
             }
         }
         // Report findings at each chart's own file. Otherwise the findings of many charts would all point to one
         // ApplicationSet.
-        if sources.iter().any(|source| source.text("path").contains("{{")) {
+        if sources.iter().any(|source| source.scalar_text_at("path").contains("{{")) {
             for invocation in releases.iter_mut().skip(first).filter_map(|release| release.invocation.as_mut().ok()) {
-                invocation.anchor = invocation.local_chart().map(|chart| chart.file().start());
+                invocation.fallback_location =
+                    invocation.local_chart().map(|chart| chart.chart_yaml_file().first_line_location());
             }
         }
     }
@@ -73,36 +78,41 @@ pub(crate) fn read_application_set(installer: &Installer) -> Vec<Release> {
 
 /// Reads the releases of one generated Application. `known_parameters` is all that is known about its generator's
 /// parameters.
-fn read_filled(installer: &Installer, application: &Layer, known_parameters: &Value) -> Vec<Release> {
-    let is_go = installer.object.text("spec/goTemplate") == "true";
-    let mut unresolved = OpenParts { uses_go_template: is_go, ..OpenParts::default() };
+fn read_generated_application(
+    installer: &ChartInstaller,
+    application: &YamlLayer,
+    known_parameters: &Value,
+) -> Vec<DeclaredRelease> {
+    let is_go = installer.object.scalar_text_at("spec/goTemplate") == "true";
+    let mut unresolved = UnresolvedExpressions { uses_go_template: is_go, ..UnresolvedExpressions::default() };
     let mut value = (*application.value).clone();
-    for path in list_source_paths(&application.value) {
+    for path in list_source_field_paths(&application.value) {
         if let Some(source) = value.pointer_mut(&format!("/{path}")) {
-            unresolved.replace_in_source(source);
+            unresolved.insert_placeholders_into_helm_values(source);
         }
     }
-    let sources = list_sources(application);
-    let names_chart = !sources.iter().any(|source| (source.text("chart") + &source.text("path")).contains("{{"));
-    let is_patched = installer.object.below("spec/templatePatch").is_some_and(|patch| {
+    let sources = list_application_sources(application);
+    let names_chart =
+        !sources.iter().any(|source| (source.scalar_text_at("chart") + &source.scalar_text_at("path")).contains("{{"));
+    let is_patched = installer.object.subtree_at_path("spec/templatePatch").is_some_and(|patch| {
         // Most patches only set labels or the sync policy.
         patch.value.as_str().is_none_or(|text| ["source", "toYaml", "toJson"].iter().any(|word| text.contains(word)))
     });
-    let mut releases = read_application(installer, &application.with_value(value));
-    let folder = sources.iter().map(|source| source.text("path")).find(|path| !path.is_empty());
-    let mut names = vec![application.text("metadata/name"), folder.unwrap_or_default()];
+    let mut releases = read_application_releases(installer, &application.with_value(value));
+    let folder = sources.iter().map(|source| source.scalar_text_at("path")).find(|path| !path.is_empty());
+    let mut names = vec![application.scalar_text_at("metadata/name"), folder.unwrap_or_default()];
     names.retain(|name| !name.is_empty() && !name.contains("{{"));
     for release in &mut releases {
         release.application = (!names.is_empty()).then(|| names.join(" in "));
         if is_patched || unresolved.is_structural || !names_chart {
-            release.weigh();
-            release.invocation = Err(Obstacle::Unsupported("its template is filled in by Argo CD".to_owned()));
+            release.compute_redis_evidence();
+            release.invocation = Err(RenderError::Unsupported("its template is filled in by Argo CD".to_owned()));
         }
         if let Ok(invocation) = &mut release.invocation {
             invocation.placeholders.clone_from(&unresolved.placeholders);
         }
         if !names_chart {
-            release.sign = release.sign.max(sign_of_parameters(known_parameters));
+            release.redis_evidence = release.redis_evidence.max(find_redis_evidence_in_parameters(known_parameters));
         }
     }
     releases
@@ -110,23 +120,25 @@ fn read_filled(installer: &Installer, application: &Layer, known_parameters: &Va
 
 /// Creates an Application for each existing file that matches a templated values file name, such as
 /// `values-{{env}}.yaml`.
-fn fill_from_files(installer: &Installer, application: Layer) -> Vec<Layer> {
-    for source in list_sources(&application) {
-        for path in source.items("helm/valueFiles").iter().filter_map(|file| scalar(&file.value)) {
-            let Some((before, expression, after)) = split_expression(&path) else { continue };
+fn expand_application_per_values_file(installer: &ChartInstaller, application: YamlLayer) -> Vec<YamlLayer> {
+    for source in list_application_sources(&application) {
+        for path in source.list_items_at("helm/valueFiles").iter().filter_map(|file| scalar_to_string(&file.value)) {
+            let Some((before, expression, after)) = split_at_first_expression(&path) else { continue };
             let pattern = format!("{before}*{after}");
-            let Some((folder, rest)) = split_pattern(&pattern).filter(|_| !after.is_empty() && !after.contains("{{"))
+            let Some((folder, rest)) =
+                split_glob_at_wildcard_folder(&pattern).filter(|_| !after.is_empty() && !after.contains("{{"))
             else {
                 continue;
             };
-            let matching_files =
-                find_values_path(installer, &source, folder).map(|folder| find_matching(&folder, rest, Wanted::Files));
+            let matching_files = find_values_path_in_repository(installer, &source, folder)
+                .map(|folder| find_entries_matching_glob(&folder, rest, DirEntryKind::Files));
             let mut filled = Vec::new();
             for (name, _) in matching_files.into_iter().flatten().filter(|(name, _)| name != CHART) {
                 let name = format!("{folder}{name}");
                 let Some(value) = name.strip_prefix(before).and_then(|name| name.strip_suffix(after)) else { continue };
-                let parameters = Parameters::from_iter([(name_of(expression).to_owned(), Value::from(value))]);
-                filled.push(application.with_value(fill(&application.value, &parameters)));
+                let parameters =
+                    ApplicationParameters::from_iter([(strip_leading_dots(expression).to_owned(), Value::from(value))]);
+                filled.push(application.with_value(substitute_parameters(&application.value, &parameters)));
             }
             if !filled.is_empty() {
                 return filled;
@@ -138,11 +150,11 @@ fn fill_from_files(installer: &Installer, application: Layer) -> Vec<Layer> {
 
 /// Merges a generator's template over the shared template. Empty values in `overrides` are ignored, because they are
 /// only there to satisfy the schema.
-fn merge(base: &mut Value, overrides: &Value) {
+fn merge_non_empty_values(base: &mut Value, overrides: &Value) {
     match (base, overrides) {
         (Value::Object(base), Value::Object(overrides)) => {
             for (key, value) in overrides {
-                merge(base.entry(key).or_insert(Value::Null), value);
+                merge_non_empty_values(base.entry(key).or_insert(Value::Null), value);
             }
         }
         (_, Value::Null) => {}
@@ -153,41 +165,49 @@ fn merge(base: &mut Value, overrides: &Value) {
 
 /// The template expressions that remain unresolved in the Helm values of an Application.
 #[derive(Default)]
-struct OpenParts {
-    is_go: bool,
+struct UnresolvedExpressions {
+    uses_go_template: bool,
     /// Maps each placeholder to the name of the parameter that it replaces.
     placeholders: BTreeMap<String, String>,
     /// True if an unresolved expression may produce more than a scalar, such as a whole YAML block.
     is_structural: bool,
 }
 
-impl OpenParts {
-    fn replace_in_source(&mut self, source: &mut Value) {
+impl UnresolvedExpressions {
+    fn insert_placeholders_into_helm_values(&mut self, source: &mut Value) {
         for field in ["/helm/values", "/helm/valuesObject", "/helm/parameters"] {
             let Some(value) = source.pointer_mut(field) else { continue };
             // An expression that is alone on a line of YAML stands for a whole block.
             let mut lines = value.as_str().unwrap_or_default().lines().map(str::trim);
-            self.is_structural |= lines.any(|line| split_expression(line).is_some_and(|parts| self.is_block(parts)));
-            *value = map_expressions(value, &mut |expression| self.replace(expression));
+            self.is_structural |= lines.any(|line| {
+                split_at_first_expression(line).is_some_and(|parts| self.is_expression_a_whole_yaml_block(parts))
+            });
+            *value = replace_template_expressions(value, &mut |expression| {
+                self.replace_expression_with_placeholder(expression)
+            });
         }
     }
 
-    fn is_block(&self, (before, expression, after): (&str, &str, &str)) -> bool {
-        before.is_empty() && after.is_empty() && !self.is_for_helm(expression) && read_literal(expression).is_none()
+    fn is_expression_a_whole_yaml_block(&self, (before, expression, after): (&str, &str, &str)) -> bool {
+        before.is_empty()
+            && after.is_empty()
+            && !self.is_expression_meant_for_helm(expression)
+            && parse_quoted_string(expression).is_none()
     }
 
-    fn is_for_helm(&self, expression: &str) -> bool {
-        !self.is_go && (expression.contains(' ') || OF_HELM.iter().any(|start| expression.starts_with(start)))
+    fn is_expression_meant_for_helm(&self, expression: &str) -> bool {
+        !self.uses_go_template
+            && (expression.contains(' ') || HELM_EXPRESSION_PREFIXES.iter().any(|start| expression.starts_with(start)))
     }
 
-    fn replace(&mut self, expression: &str) -> Option<String> {
-        if self.is_for_helm(expression) {
+    fn replace_expression_with_placeholder(&mut self, expression: &str) -> Option<String> {
+        if self.is_expression_meant_for_helm(expression) {
             return None;
         }
-        if let Some(literal) = read_literal(expression) {
+        if let Some(literal) = parse_quoted_string(expression) {
             return Some(literal.to_owned());
         }
-        self.is_structural |= expression.split([' ', '(', '|']).any(|word| STRUCTURAL.contains(&word));
+        self.is_structural |= expression.split([' ', '(', '|']).any(|word| STRUCTURAL_KEYWORDS.contains(&word));
         let first = expression.split([' ', '|']).find(|word| word.starts_with('.')).unwrap_or(expression);
         let words: Vec<&str> =
             first.split(|character: char| !character.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
@@ -199,17 +219,17 @@ impl OpenParts {
 }
 
 /// Returns the text of a template expression that is only a quoted string. Such expressions pass braces on to Helm.
-fn read_literal(expression: &str) -> Option<&str> {
+fn parse_quoted_string(expression: &str) -> Option<&str> {
     let between =
         |quote: char| expression.strip_prefix(quote)?.strip_suffix(quote).filter(|text| !text.contains(quote));
     between('`').or_else(|| between('"'))
 }
 
-fn sign_of_parameters(parameters: &Value) -> Sign {
+fn find_redis_evidence_in_parameters(parameters: &Value) -> RedisLikelihood {
     match parameters {
-        Value::String(text) => Sign::of_name(text),
-        Value::Array(items) => items.iter().map(sign_of_parameters).max().unwrap_or_default(),
-        Value::Object(fields) => fields.values().map(sign_of_parameters).max().unwrap_or_default(),
-        _ => Sign::Absent,
+        Value::String(text) => RedisLikelihood::from_name(text),
+        Value::Array(items) => items.iter().map(find_redis_evidence_in_parameters).max().unwrap_or_default(),
+        Value::Object(fields) => fields.values().map(find_redis_evidence_in_parameters).max().unwrap_or_default(),
+        _ => RedisLikelihood::Absent,
     }
 }

@@ -2,30 +2,34 @@
 
 use serde_json::{Map, Value};
 
-use crate::manifests::render::trace::layer::scalar;
+use crate::manifests::render::trace::layer::scalar_to_string;
 
-pub(crate) type Parameters = Map<String, Value>;
+pub(crate) type ApplicationParameters = Map<String, Value>;
 
 /// Replaces `{{name}}` and `{{ .name }}` with the parameters of one Application. Other expressions are left unchanged.
-pub(crate) fn fill(template: &Value, parameters: &Parameters) -> Value {
-    map_expressions(template, &mut |expression| find_parameter(parameters, name_of(expression)).and_then(scalar))
+pub(crate) fn substitute_parameters(template: &Value, parameters: &ApplicationParameters) -> Value {
+    replace_template_expressions(template, &mut |expression| {
+        find_parameter(parameters, strip_leading_dots(expression)).and_then(scalar_to_string)
+    })
 }
 
 /// Replaces calls of the template functions `default` and `dig` with their results. The caller must know that a
 /// parameter which is not in `parameters` is really absent.
-pub(crate) fn fill_defaults(template: &Value, parameters: &Parameters) -> Value {
-    map_expressions(template, &mut |expression| evaluate(expression, parameters).filter(|value| !value.is_empty()))
+pub(crate) fn substitute_default_calls(template: &Value, parameters: &ApplicationParameters) -> Value {
+    replace_template_expressions(template, &mut |expression| {
+        evaluate_default_or_dig(expression, parameters).filter(|value| !value.is_empty())
+    })
 }
 
 /// Evaluates a call of the template function `default` or `dig`; `None` for any other expression.
-fn evaluate(expression: &str, parameters: &Parameters) -> Option<String> {
+fn evaluate_default_or_dig(expression: &str, parameters: &ApplicationParameters) -> Option<String> {
     let mut expression = expression.to_owned();
     while let Some((before, rest)) = expression.rsplit_once('(') {
         let (inner, after) = rest.split_once(')')?;
-        let value = evaluate(inner, parameters).filter(|value| !value.contains(['(', ')']))?;
+        let value = evaluate_default_or_dig(inner, parameters).filter(|value| !value.contains(['(', ')']))?;
         expression = format!("{before}\"{value}\"{after}");
     }
-    let look_up = |name: &str| find_parameter(parameters, name).map_or(Some(String::new()), scalar);
+    let look_up = |name: &str| find_parameter(parameters, name).map_or(Some(String::new()), scalar_to_string);
     let read = |token: &str| match token.strip_prefix('.') {
         Some(name) => look_up(name),
         None => Some(token.strip_prefix('"')?.strip_suffix('"')?.to_owned()),
@@ -39,23 +43,23 @@ fn evaluate(expression: &str, parameters: &Parameters) -> Option<String> {
 }
 
 /// Finds a parameter by its whole name, or else by treating `name` as a dotted path into nested maps.
-pub(crate) fn find_parameter<'a>(parameters: &'a Parameters, name: &str) -> Option<&'a Value> {
+pub(crate) fn find_parameter<'a>(parameters: &'a ApplicationParameters, name: &str) -> Option<&'a Value> {
     parameters.get(name).or_else(|| {
         let (first, rest) = name.split_once('.')?;
         parameters.get(first)?.pointer(&format!("/{}", rest.replace('.', "/")))
     })
 }
 
-pub(crate) fn name_of(expression: &str) -> &str {
+pub(crate) fn strip_leading_dots(expression: &str) -> &str {
     expression.trim_start_matches('.')
 }
 
 /// Replaces each `{{ … }}` expression in all strings of `value`. An expression is kept if `replace` returns `None`.
-pub(crate) fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
+pub(crate) fn replace_template_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
     match value {
         Value::String(text) => {
             let (mut filled, mut text) = (String::new(), text.as_str());
-            while let Some((before, expression, after)) = split_expression(text) {
+            while let Some((before, expression, after)) = split_at_first_expression(text) {
                 match replace(expression) {
                     Some(value) => filled.extend([before, &value]),
                     None => filled.push_str(text.strip_suffix(after).unwrap_or(text)),
@@ -64,16 +68,16 @@ pub(crate) fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Op
             }
             Value::String(filled + text)
         }
-        Value::Array(items) => items.iter().map(|item| map_expressions(item, replace)).collect(),
+        Value::Array(items) => items.iter().map(|item| replace_template_expressions(item, replace)).collect(),
         Value::Object(fields) => {
-            fields.iter().map(|(key, value)| (key.clone(), map_expressions(value, replace))).collect()
+            fields.iter().map(|(key, value)| (key.clone(), replace_template_expressions(value, replace))).collect()
         }
         other => other.clone(),
     }
 }
 
 /// Returns the text before the first expression, the expression without its braces, and the text after it.
-pub(crate) fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
+pub(crate) fn split_at_first_expression(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once("{{")?;
     let rest = rest.trim_start_matches([' ', '-']);
     // A `}}` inside a quoted string does not end the expression.
@@ -87,7 +91,7 @@ pub(crate) fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
 mod tests {
     use serde_json::json;
 
-    use super::evaluate;
+    use super::evaluate_default_or_dig;
 
     #[test]
     fn uses_the_default_only_if_the_parameter_is_absent() {
@@ -100,7 +104,11 @@ mod tests {
             (r#"default "web" (upper .name)"#, None),
             (r#"default "web" (.name"#, None),
         ] {
-            assert_eq!(evaluate(expression, parameters.as_object().unwrap()).as_deref(), expected, "{expression}");
+            assert_eq!(
+                evaluate_default_or_dig(expression, parameters.as_object().unwrap()).as_deref(),
+                expected,
+                "{expression}"
+            );
         }
     }
 }

@@ -6,15 +6,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, array_at, text_at};
-use crate::manifests::render::kustomize::kustomize_options::list_set;
+use crate::manifests::render::kustomize::kustomize_options::list_nonempty_option_names;
 use crate::rules::Ruleset;
 
 /// Pairs of a JSON pointer to a map (or to a list of maps) and the space-separated names of that map's known fields.
-type Schema = &'static [(&'static str, &'static str)];
+type KnownFields = &'static [(&'static str, &'static str)];
 
 /// The known fields of a Flux HelmRelease. `upgrade.preserveValues` is omitted because it adds values that only the
 /// cluster has.
-const HELM_RELEASE: Schema = &[
+const HELM_RELEASE: KnownFields = &[
     (
         "",
         "chart chartRef commonMetadata dependsOn driftDetection healthCheckExprs install interval kubeConfig \
@@ -47,7 +47,7 @@ const HELM_RELEASE: Schema = &[
     ("/valuesFrom", "kind literal name optional targetPath valuesKey"),
 ];
 
-const KUSTOMIZATION: Schema = &[
+const KUSTOMIZATION: KnownFields = &[
     (
         "",
         "buildMetadata commonMetadata components decryption deletionPolicy dependsOn force healthCheckExprs \
@@ -61,7 +61,7 @@ const KUSTOMIZATION: Schema = &[
     ("/postBuild/substituteFrom", "kind name optional"),
 ];
 
-const APPLICATION: Schema = &[
+const APPLICATION: KnownFields = &[
     (
         "",
         "destination ignoreDifferences info project revisionHistoryLimit source sourceHydrator sources \
@@ -72,7 +72,7 @@ const APPLICATION: Schema = &[
 
 /// The known fields of an Argo CD source. `plugin`, `kustomize.kubeVersion` and `kustomize.apiVersions` are omitted on
 /// purpose.
-const SOURCE: Schema = &[
+const SOURCE: KnownFields = &[
     ("", "chart directory helm kustomize name path ref repoURL tagPrefix targetRevision"),
     ("/directory", "disableExtensionFilter exclude include jsonnet recurse"),
     (
@@ -89,7 +89,7 @@ const SOURCE: Schema = &[
     ),
 ];
 
-const APPLICATION_SET: Schema = &[
+const APPLICATION_SET: KnownFields = &[
     (
         "",
         "applyNestedSelectors generators goTemplate goTemplateOptions ignoreApplicationDifferences \
@@ -100,7 +100,7 @@ const APPLICATION_SET: Schema = &[
 
 /// The known fields of ApplicationSet generators. A generator that queries a server yields only placeholders, so its
 /// inner fields are not checked.
-const GENERATOR: Schema = &[
+const GENERATOR: KnownFields = &[
     ("", "clusterDecisionResource clusters git list matrix merge plugin pullRequest scmProvider selector"),
     ("/git", "directories files pathParamPrefix repoURL requeueAfterSeconds revision template values"),
     ("/git/directories", "exclude path"),
@@ -113,15 +113,15 @@ const GENERATOR: Schema = &[
 
 /// Lists the field paths of an Application's sources. `sourceHydrator` takes precedence over `sources`, and `sources`
 /// over `source`.
-pub(crate) fn list_source_paths(application: &Value) -> Vec<String> {
+pub(crate) fn list_source_field_paths(application: &Value) -> Vec<String> {
     match array_at(application, "/spec/sources").len() {
-        _ if has_hydrator(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
+        _ if has_source_hydrator(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
         0 => vec!["spec/source".to_owned()],
         count => (0..count).map(|index| format!("spec/sources/{index}")).collect(),
     }
 }
 
-pub(crate) fn has_hydrator(application: &Value) -> bool {
+pub(crate) fn has_source_hydrator(application: &Value) -> bool {
     application["spec"]["sourceHydrator"].is_object()
 }
 
@@ -132,17 +132,19 @@ pub(crate) fn is_secret_plugin(name: &str) -> bool {
 
 /// Lists the fields that a Flux or Argo CD object sets and that Plimsoll's rendering does not apply, such as
 /// `spec.upgrade.preserveValues`.
-pub(crate) fn list_unapplied(object: &Value) -> Vec<String> {
+pub(crate) fn list_unapplied_fields(object: &Value) -> Vec<String> {
     let name = ObjectRef::of(object);
     let mut fields = Vec::new();
     match (name.group(), name.kind.as_str()) {
-        ("helm.toolkit.fluxcd.io", "HelmRelease") => add_unknown(&mut fields, object, "spec", HELM_RELEASE),
-        ("kustomize.toolkit.fluxcd.io", "Kustomization") => add_unknown(&mut fields, object, "spec", KUSTOMIZATION),
-        ("argoproj.io", "Application") => add_of_application(&mut fields, object),
+        ("helm.toolkit.fluxcd.io", "HelmRelease") => add_unknown_fields(&mut fields, object, "spec", HELM_RELEASE),
+        ("kustomize.toolkit.fluxcd.io", "Kustomization") => {
+            add_unknown_fields(&mut fields, object, "spec", KUSTOMIZATION)
+        }
+        ("argoproj.io", "Application") => add_unknown_application_fields(&mut fields, object),
         ("argoproj.io", "ApplicationSet") => {
-            add_unknown(&mut fields, object, "spec", APPLICATION_SET);
-            add_of_application(&mut fields, &object["spec"]["template"]);
-            add_of_generators(&mut fields, &object["spec"]);
+            add_unknown_fields(&mut fields, object, "spec", APPLICATION_SET);
+            add_unknown_application_fields(&mut fields, &object["spec"]["template"]);
+            add_unknown_generator_fields(&mut fields, &object["spec"]);
         }
         _ => {}
     }
@@ -151,34 +153,34 @@ pub(crate) fn list_unapplied(object: &Value) -> Vec<String> {
     fields
 }
 
-fn add_of_application(unknown_fields: &mut Vec<String>, application: &Value) {
-    add_unknown(unknown_fields, application, "spec", APPLICATION);
-    for path in list_source_paths(application) {
-        add_unknown(unknown_fields, application, &path, SOURCE);
+fn add_unknown_application_fields(unknown_fields: &mut Vec<String>, application: &Value) {
+    add_unknown_fields(unknown_fields, application, "spec", APPLICATION);
+    for path in list_source_field_paths(application) {
+        add_unknown_fields(unknown_fields, application, &path, SOURCE);
         if is_secret_plugin(text_at(application, &format!("/{path}/plugin/name"))) {
             unknown_fields.retain(|field| *field != format!("{path}/plugin").replace('/', "."));
         }
     }
 }
 
-fn add_of_generators(unknown_fields: &mut Vec<String>, parent: &Value) {
-    add_unknown(unknown_fields, parent, "generators", GENERATOR);
+fn add_unknown_generator_fields(unknown_fields: &mut Vec<String>, parent: &Value) {
+    add_unknown_fields(unknown_fields, parent, "generators", GENERATOR);
     for generator in
         array_at(parent, "/generators").iter().filter_map(Value::as_object).flat_map(|kinds| kinds.values())
     {
-        add_of_application(unknown_fields, &generator["template"]);
-        add_of_generators(unknown_fields, generator);
+        add_unknown_application_fields(unknown_fields, &generator["template"]);
+        add_unknown_generator_fields(unknown_fields, generator);
     }
 }
 
-fn add_unknown(unknown_fields: &mut Vec<String>, object: &Value, path: &str, schema: Schema) {
+fn add_unknown_fields(unknown_fields: &mut Vec<String>, object: &Value, path: &str, schema: KnownFields) {
     let Some(top) = object.pointer(&format!("/{path}")) else { return };
     for (pointer, known) in schema {
-        let mut maps: Vec<&Value> = as_list(top).iter().collect();
+        let mut maps: Vec<&Value> = as_slice_of_values(top).iter().collect();
         for key in pointer.split('/').skip(1) {
-            maps = maps.into_iter().flat_map(|map| as_list(&map[key])).collect();
+            maps = maps.into_iter().flat_map(|map| as_slice_of_values(&map[key])).collect();
         }
-        for key in maps.into_iter().flat_map(list_set) {
+        for key in maps.into_iter().flat_map(list_nonempty_option_names) {
             if !known.split(' ').any(|field| field == key) {
                 unknown_fields.push(format!("{path}{pointer}/{key}").replace('/', "."));
             }
@@ -186,12 +188,12 @@ fn add_unknown(unknown_fields: &mut Vec<String>, object: &Value, path: &str, sch
     }
 }
 
-fn as_list(value: &Value) -> &[Value] {
+fn as_slice_of_values(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
 /// Returns the ruleset that the user must name before the releases of an Application can fail a run; `None` if they
 /// always can.
-pub(crate) fn ruleset_of_application(application: &Value) -> Option<Ruleset> {
-    if has_hydrator(application) { Some(Ruleset::V0_4) } else { None }
+pub(crate) fn minimum_ruleset_for_application(application: &Value) -> Option<Ruleset> {
+    if has_source_hydrator(application) { Some(Ruleset::V0_4) } else { None }
 }

@@ -6,26 +6,30 @@ use std::path::Path;
 use ignore::gitignore::GitignoreBuilder;
 use regex::Regex;
 
-use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::paths::ReadablePath;
 
 const WILDCARDS: [char; 4] = ['*', '?', '[', '{'];
 /// The maximum number of directory entries that one search visits. A few symbolic links can repeat a folder endlessly.
 const MAX_ENTRIES: usize = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub(crate) enum DirEntryKind {
     Files,
     Folders,
 }
 
 /// Splits a glob pattern into the folder before its first wildcard and the remainder; `None` if it has no wildcard.
-pub(crate) fn split_pattern(path: &str) -> Option<(&str, &str)> {
+pub(crate) fn split_glob_at_wildcard_folder(path: &str) -> Option<(&str, &str)> {
     let first = path.find(WILDCARDS)?;
     Some(path.split_at(path.get(..first)?.rfind('/').map_or(0, |slash| slash + 1)))
 }
 
 /// Lists the files or folders below `folder` that match a glob pattern, each with its relative path, in lexical order.
-pub(crate) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Vec<(String, Named)> {
+pub(crate) fn find_entries_matching_glob(
+    folder: &ReadablePath,
+    pattern: &str,
+    wanted: DirEntryKind,
+) -> Vec<(String, ReadablePath)> {
     let mut builder = GitignoreBuilder::new(".");
     let _ = builder.add_line(None, &format!("/{pattern}"));
     let Ok(matcher) = builder.build() else { return Vec::new() };
@@ -35,16 +39,19 @@ pub(crate) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Ve
         && let Some((path_prefix, folder)) = pending.pop()
     {
         for entry in
-            fs::read_dir(&folder.real).into_iter().flatten().flatten().filter(|entry| entry.file_name() != ".git")
+            fs::read_dir(&folder.canonical).into_iter().flatten().flatten().filter(|entry| entry.file_name() != ".git")
         {
             visited_count += 1;
             let path = format!("{path_prefix}{}", entry.file_name().to_string_lossy());
-            let Some(child) = folder.join(entry.file_name()) else { continue };
-            let is_folder = child.real.is_dir();
-            if is_folder == (wanted == Wanted::Folders) && matcher.matched(Path::new(&path), is_folder).is_ignore() {
+            let Some(child) = folder.join_existing(entry.file_name()) else { continue };
+            let is_folder = child.canonical.is_dir();
+            if is_folder == (wanted == DirEntryKind::Folders)
+                && matcher.matched(Path::new(&path), is_folder).is_ignore()
+            {
                 matching.push((path.clone(), child.clone()));
             }
-            if is_folder && path_prefix.matches('/').count() < depth && !folder.real.starts_with(&child.real) {
+            if is_folder && path_prefix.matches('/').count() < depth && !folder.canonical.starts_with(&child.canonical)
+            {
                 pending.push((format!("{path}/"), child));
             }
         }
@@ -54,13 +61,13 @@ pub(crate) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Ve
 }
 
 /// Lists the files that `git ls-files` would find for a pattern. In git's patterns, wildcards also match `/`.
-pub(crate) fn find_by_pathspec(folder: &Named, pattern: &str) -> Vec<(String, Named)> {
+pub(crate) fn find_files_by_git_pathspec(folder: &ReadablePath, pattern: &str) -> Vec<(String, ReadablePath)> {
     let mut expression = regex::escape(pattern);
     for (wildcard, meaning) in [(r"\*", ".*"), (r"\?", "."), (r"\[!", "[^"), (r"\[", "["), (r"\]", "]"), (r"\-", "-")] {
         expression = expression.replace(wildcard, meaning);
     }
     let Ok(matcher) = Regex::new(&format!("^{expression}$")) else { return Vec::new() };
-    let mut files = find_matching(folder, "**/*", Wanted::Files);
+    let mut files = find_entries_matching_glob(folder, "**/*", DirEntryKind::Files);
     files.retain(|(path, _)| matcher.is_match(path));
     files
 }

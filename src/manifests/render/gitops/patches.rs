@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
-use super::fields::list_source_paths;
+use super::fields::list_source_field_paths;
 use crate::kubernetes::{Lookup, ObjectRef};
-use crate::manifests::boundary::Boundary;
-use crate::manifests::document::Document;
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::document::ManifestDocument;
 use crate::manifests::excludes::Excludes;
-use crate::manifests::files::folder_of;
-use crate::manifests::render::kustomize::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_set};
+use crate::manifests::files::parent_folder;
+use crate::manifests::render::kustomize::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_nonempty_option_names};
 use crate::manifests::render::sources::find::find_manifests_overlays_and_charts;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::{DocumentId, ManifestSet};
 use crate::manifests::workload::ManifestWorkload;
 use crate::policy::{Policies, labels_of};
@@ -27,60 +27,67 @@ use crate::yaml::Diagnostic;
 const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
 /// The Flux and Argo CD objects whose Kustomize options were applied, each with the canonical folder that it deploys.
-type Applied = BTreeSet<(ObjectRef, PathBuf)>;
+type AppliedDeployers = BTreeSet<(ObjectRef, PathBuf)>;
 
 /// The Kustomize options of all Flux Kustomizations and Argo CD Applications that Plimsoll could not apply.
 #[derive(Default)]
-pub(crate) struct Patches(Vec<PatchedFolder>);
+pub(crate) struct UnappliedKustomizeOptions(Vec<PatchedFolder>);
 
 struct PatchedFolder {
     /// The Flux Kustomization or Argo CD Application that deploys the folder.
-    owner: Document,
+    owner: ManifestDocument,
     /// The canonical paths of the folder, its components, and the bases that they use.
     paths: BTreeSet<PathBuf>,
-    targets: Vec<Target>,
+    targets: Vec<PatchTarget>,
     /// The names of the options other than patches and components. These options change no value that a fix depends on.
-    others: Vec<String>,
+    other_options: Vec<String>,
 }
 
 /// The selector of a Kustomize patch. An empty field matches every object.
 #[derive(Default)]
-struct Target {
+struct PatchTarget {
     kind: String,
     name: String,
     labels: String,
 }
 
-impl Patches {
-    pub(crate) fn read<'a>(
+impl UnappliedKustomizeOptions {
+    pub(crate) fn from_manifest_sets<'a>(
         sets: impl Iterator<Item = &'a ManifestSet>,
-        applied: &Applied,
-        boundary: &Boundary,
+        applied: &AppliedDeployers,
+        boundary: &PathBoundary,
     ) -> Self {
         let mut folders = Vec::new();
         for set in sets {
             for kind in ["Kustomization", "Application", "ApplicationSet"] {
-                folders
-                    .extend(set.documents_of_kind(kind).flat_map(|document| read_folders(document, applied, boundary)));
+                folders.extend(
+                    set.documents_of_kind(kind).flat_map(|document| read_patched_folders(document, applied, boundary)),
+                );
             }
         }
         Self(folders)
     }
 
     /// Returns the workloads and Services in `set` that an unapplied patch may change.
-    pub(crate) fn find_changed(&self, set: &ManifestSet, policies: &Policies) -> BTreeSet<DocumentId> {
+    pub(crate) fn find_possibly_patched_documents(
+        &self,
+        set: &ManifestSet,
+        policies: &Policies,
+    ) -> BTreeSet<DocumentId> {
         let mut changed = BTreeSet::new();
         if self.0.is_empty() {
             return changed;
         }
-        for workload in set.workloads_under(Some(policies)) {
+        for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             if self.0.iter().any(|folder| folder.may_change_workload(set, &workload)) {
-                changed.extend(set.find_id(&workload, workload.name()));
+                changed.extend(set.find_document_id_for_workload(&workload, workload.name()));
             }
         }
         for id in set.ids_of_kind("Service") {
             let Some(service) = set.document(id) else { continue };
-            if self.0.iter().any(|folder| folder.selects(set, &service.name, Some(id)) && folder.holds(set, id)) {
+            if self.0.iter().any(|folder| {
+                folder.has_patch_that_may_select(set, &service.name, Some(id)) && folder.deploys_document(set, id)
+            }) {
                 changed.insert(id);
             }
         }
@@ -88,16 +95,22 @@ impl Patches {
     }
 
     /// Returns a note for each Kustomization or Application that may patch a Redis workload.
-    pub(crate) fn describe<'a>(&self, sets: impl Iterator<Item = &'a ManifestSet>) -> Vec<Diagnostic> {
+    pub(crate) fn list_notes_on_patched_workloads<'a>(
+        &self,
+        sets: impl Iterator<Item = &'a ManifestSet>,
+    ) -> Vec<Diagnostic> {
         if self.0.is_empty() {
             return Vec::new();
         }
         let mut changed: BTreeMap<usize, Vec<String>> = BTreeMap::new();
         for set in sets {
-            for workload in set.workloads().iter().filter(|workload| workload.is_first()) {
+            for workload in set.redis_workloads().iter().filter(|workload| workload.is_plain_or_first_component()) {
                 for (index, folder) in self.0.iter().enumerate() {
-                    let is_deployed = || set.find_id(workload, workload.name()).is_some_and(|id| folder.holds(set, id));
-                    if folder.may_change_workload(set, workload) || !folder.others.is_empty() && is_deployed() {
+                    let is_deployed = || {
+                        set.find_document_id_for_workload(workload, workload.name())
+                            .is_some_and(|id| folder.deploys_document(set, id))
+                    };
+                    if folder.may_change_workload(set, workload) || !folder.other_options.is_empty() && is_deployed() {
                         changed.entry(index).or_default().push(workload.name().to_string());
                     }
                 }
@@ -109,31 +122,49 @@ impl Patches {
             let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
             let owner = &folder.owner.name;
             let patches = (!folder.targets.is_empty()).then(|| "patches or components".to_owned());
-            let others = (!folder.others.is_empty()).then(|| format!("options ({})", folder.others.join(", ")));
+            let others =
+                (!folder.other_options.is_empty()).then(|| format!("options ({})", folder.other_options.join(", ")));
             let unapplied = patches.into_iter().chain(others).collect::<Vec<_>>().join(" and ");
             let message = format!("{owner}: its {unapplied} may change {first}{more}, and are not applied");
-            notes.push(folder.owner.diagnostic(message).with_help("pipe the patched manifests to `plimsoll check -`"));
+            notes.push(
+                folder
+                    .owner
+                    .make_diagnostic_at_start(message)
+                    .with_help("pipe the patched manifests to `plimsoll check -`"),
+            );
         }
         notes
     }
 }
 
 /// Reads the folders that a Flux or Argo CD object patches. The list is empty for an object of another API group.
-fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> Vec<PatchedFolder> {
-    let object = Layer::new(document.value().clone(), None);
+fn read_patched_folders(
+    document: &ManifestDocument,
+    applied: &AppliedDeployers,
+    boundary: &PathBoundary,
+) -> Vec<PatchedFolder> {
+    let object = YamlLayer::new(document.load_object().clone(), None);
     let mut folders = Vec::new();
     match document.name.group() {
         "kustomize.toolkit.fluxcd.io" => {
-            let spec = object.below("spec");
-            folders.extend(
-                spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec, applied, boundary)),
-            );
+            let spec = object.subtree_at_path("spec");
+            folders.extend(spec.and_then(|spec| {
+                PatchedFolder::from_kustomize_options(document, &spec.scalar_text_at("path"), &spec, applied, boundary)
+            }));
         }
         "argoproj.io" => {
-            let application = object.below("spec/template").unwrap_or(object);
-            for source in list_source_paths(&application.value).iter().filter_map(|path| application.below(path)) {
-                let Some(fields) = source.below("kustomize") else { continue };
-                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, applied, boundary));
+            let application = object.subtree_at_path("spec/template").unwrap_or(object);
+            for source in
+                list_source_field_paths(&application.value).iter().filter_map(|path| application.subtree_at_path(path))
+            {
+                let Some(fields) = source.subtree_at_path("kustomize") else { continue };
+                folders.extend(PatchedFolder::from_kustomize_options(
+                    document,
+                    &source.scalar_text_at("path"),
+                    &fields,
+                    applied,
+                    boundary,
+                ));
             }
         }
         _ => {}
@@ -143,14 +174,21 @@ fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> 
 
 impl PatchedFolder {
     /// Returns `None` if `options` contains no unapplied Kustomize option, or if `path` is not in this repository.
-    fn read(owner: &Document, path: &str, options: &Layer, applied: &Applied, boundary: &Boundary) -> Option<Self> {
-        let components = options.items("components");
-        let mut targets: Vec<Target> = components.iter().map(|_| Target::default()).collect();
-        for patch in PATCH_FIELDS.iter().flat_map(|field| options.items(field)) {
-            targets.extend(Target::of_patch(&patch));
+    fn from_kustomize_options(
+        owner: &ManifestDocument,
+        path: &str,
+        options: &YamlLayer,
+        applied: &AppliedDeployers,
+        boundary: &PathBoundary,
+    ) -> Option<Self> {
+        let components = options.list_items_at("components");
+        let mut targets: Vec<PatchTarget> = components.iter().map(|_| PatchTarget::default()).collect();
+        for patch in PATCH_FIELDS.iter().flat_map(|field| options.list_items_at(field)) {
+            targets.extend(PatchTarget::list_for_patch(&patch));
         }
         let is_option = |key: &&str| FLUX_OPTIONS.contains(key) || ARGO_OPTIONS.contains(key);
-        let others = list_set(&options.value).filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
+        let others = list_nonempty_option_names(&options.value)
+            .filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
         let others: Vec<String> = others.filter(is_option).map(str::to_owned).collect();
         if targets.is_empty() && others.is_empty() {
             return None;
@@ -160,18 +198,20 @@ impl PatchedFolder {
             Some((start, _)) => start.rsplit_once('/').map_or("", |(above, _)| above),
             None => path,
         };
-        let folder = Named::new(&folder_of(Path::new(&*owner.file)), boundary)?.find_in_repository(known)?;
+        let folder = ReadablePath::new(&parent_folder(Path::new(&*owner.file)), boundary)?
+            .resolve_from_repository_root(known)?;
         // Every repository has a root folder, so a path to the root may refer to another repository.
         let is_top = known.trim_matches(['.', '/']).is_empty();
-        if applied.contains(&(owner.name.clone(), folder.real.clone())) || is_top && targets.is_empty() {
+        if applied.contains(&(owner.name.clone(), folder.canonical.clone())) || is_top && targets.is_empty() {
             return None;
         }
-        let components = components.iter().filter_map(|component| folder.join(component.value.as_str()?));
-        let mut paths: Vec<PathBuf> = components.map(|component| component.real).collect();
-        paths.push(folder.real);
-        let bases = find_manifests_overlays_and_charts(&paths, &Excludes::default(), boundary).bases();
+        let components = components.iter().filter_map(|component| folder.join_existing(component.value.as_str()?));
+        let mut paths: Vec<PathBuf> = components.map(|component| component.canonical).collect();
+        paths.push(folder.canonical);
+        let bases =
+            find_manifests_overlays_and_charts(&paths, &Excludes::default(), boundary).list_overlay_resource_files();
         paths.extend(bases.iter().filter_map(|file| fs::canonicalize(file).ok()));
-        Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets, others })
+        Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets, other_options: others })
     }
 
     /// Returns true if a patch may select the workload, a ConfigMap that it reads, or its governing Service.
@@ -185,15 +225,17 @@ impl PatchedFolder {
         }
         let service = workload.workload.governing.as_ref().and_then(|governing| governing.service.value());
         names.extend(service.map(|service| &service.object));
-        set.find_id(workload, workload.name()).is_some_and(|id| self.holds(set, id))
-            && names.into_iter().any(|name| self.selects(set, name, set.find_id(workload, name)))
+        set.find_document_id_for_workload(workload, workload.name()).is_some_and(|id| self.deploys_document(set, id))
+            && names.into_iter().any(|name| {
+                self.has_patch_that_may_select(set, name, set.find_document_id_for_workload(workload, name))
+            })
     }
 
     /// Returns true if the object `id`, or the Kustomize base that it was rendered from, is deployed from this folder.
-    fn holds(&self, set: &ManifestSet, id: DocumentId) -> bool {
+    fn deploys_document(&self, set: &ManifestSet, id: DocumentId) -> bool {
         let Some(document) = set.document(id) else { return false };
         let file = match set.origin() {
-            Some(_) => set.find_base(&document.name).map(|(file, _)| file),
+            Some(_) => set.find_base_resource(&document.name).map(|(file, _)| file),
             None => Some(document.file.clone()),
         };
         let real = file.and_then(|file| fs::canonicalize(&*file).ok());
@@ -202,37 +244,41 @@ impl PatchedFolder {
 
     /// Returns true if one of the folder's patches may select the object. Kustomize matches a name both before and
     /// after an overlay adds its prefix, and matches a generated ConfigMap's name without the hash suffix.
-    fn selects(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
+    fn has_patch_that_may_select(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
         let mut names = vec![name.name.as_str()];
-        match set.find_base(name) {
+        match set.find_base_resource(name) {
             Some((_, base)) => names.push(&base.name),
             None if set.origin().is_some() => names.extend(name.name.rsplit_once('-').map(|(start, _)| start)),
             None => {}
         }
-        let labels = id.and_then(|id| set.document(id)).map(|document| labels_of(document.value()));
+        let labels = id.and_then(|id| set.document(id)).map(|document| labels_of(document.load_object()));
         self.targets.iter().any(|target| {
-            may_match(&target.kind, &name.kind)
-                && names.iter().any(|name| may_match(&target.name, name))
-                && labels.as_ref().is_none_or(|labels| may_select(&target.labels, labels))
+            may_match_target_pattern(&target.kind, &name.kind)
+                && names.iter().any(|name| may_match_target_pattern(&target.name, name))
+                && labels.as_ref().is_none_or(|labels| may_match_label_selector(&target.labels, labels))
         })
     }
 }
 
-impl Target {
+impl PatchTarget {
     /// Lists the selectors of a Kustomize patch. A patch without `target` selects the objects that its own content
     /// names.
-    fn of_patch(patch: &Layer) -> Vec<Self> {
-        if let Some(target) = patch.below("target") {
-            let [kind, name, labels] = ["kind", "name", "labelSelector"].map(|key| target.text(key));
+    fn list_for_patch(patch: &YamlLayer) -> Vec<Self> {
+        if let Some(target) = patch.subtree_at_path("target") {
+            let [kind, name, labels] = ["kind", "name", "labelSelector"].map(|key| target.scalar_text_at(key));
             return vec![Self { kind, name, labels }];
         }
-        let mut objects = patch.below("patch").map(|text| text.embedded()).unwrap_or_default();
+        let mut objects = patch.subtree_at_path("patch").map(|text| text.parse_embedded_yaml()).unwrap_or_default();
         if objects.is_empty() {
             objects.push(patch.clone());
         }
         let mut targets = Vec::new();
         for object in objects {
-            targets.push(Self { kind: object.text("kind"), name: object.text("metadata/name"), labels: String::new() });
+            targets.push(Self {
+                kind: object.scalar_text_at("kind"),
+                name: object.scalar_text_at("metadata/name"),
+                labels: String::new(),
+            });
         }
         targets
     }
@@ -240,7 +286,7 @@ impl Target {
 
 /// Returns true if the kind or name `pattern` of a patch target may match `text`. Kustomize treats the pattern as a
 /// regular expression that must match the whole text.
-pub(crate) fn may_match(pattern: &str, text: &str) -> bool {
+pub(crate) fn may_match_target_pattern(pattern: &str, text: &str) -> bool {
     if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
         return pattern.is_empty() || pattern == text;
     }
@@ -250,7 +296,7 @@ pub(crate) fn may_match(pattern: &str, text: &str) -> bool {
 }
 
 /// Returns false only if a `key=value` of the selector is certainly not among the labels.
-pub(crate) fn may_select(selector: &str, labels: &BTreeMap<String, String>) -> bool {
+pub(crate) fn may_match_label_selector(selector: &str, labels: &BTreeMap<String, String>) -> bool {
     let mut required = selector.split(',').filter(|term| !term.contains("!=")).filter_map(|term| term.split_once('='));
     is_template_placeholder(selector)
         || required.all(|(key, wanted)| {

@@ -1,10 +1,10 @@
 //! Reads Plimsoll's purpose annotation from the objects that deploy other objects: Helm releases, Argo CD Applications
 //! and Flux Kustomizations.
 
-use super::ignores::{KINDS, list_deployed_folders};
+use super::ignores::{DEPLOYING_KINDS, list_deployed_folders};
 use crate::kubernetes::string_in_map;
-use crate::manifests::boundary::Boundary;
-use crate::manifests::render::trace::origin::layer_of;
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::PurposeDeclaration;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose, PurposeSource};
@@ -12,27 +12,30 @@ use crate::yaml::Diagnostic;
 
 /// Adds a purpose declaration for the folders that each annotated GitOps object deploys, and returns the errors for
 /// invalid annotations. The purpose of a Helm release is stored with the release's rendering instead.
-pub(crate) fn add_deployed_purposes(
+pub(crate) fn add_purposes_of_deployed_folders(
     declarations: &mut Vec<PurposeDeclaration>,
     set: &ManifestSet,
-    boundary: &Boundary,
+    boundary: &PathBoundary,
 ) -> Vec<Diagnostic> {
     let mut mistakes = Vec::new();
-    for document in KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
-        let Some(annotation) = string_in_map(document.value(), "/metadata/annotations", PURPOSE) else { continue };
-        let object = layer_of(document, set.origin());
-        let location = object.locate(&["metadata", "annotations", PURPOSE].map(str::to_owned), None);
+    for document in DEPLOYING_KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
+        let Some(annotation) = string_in_map(document.load_object(), "/metadata/annotations", PURPOSE) else {
+            continue;
+        };
+        let object = layer_from_document(document, set.origin());
+        let location = object.locate_value(&["metadata", "annotations", PURPOSE].map(str::to_owned), None);
         match annotation.parse::<Purpose>() {
             Ok(value) => {
                 let file = location.as_ref().map_or(&*document.file, |location| &*location.file);
                 let paths = list_deployed_folders(document, &object, file, boundary);
                 if !paths.is_empty() {
-                    let purpose = KnownPurpose::declared(value, PurposeSource::Release);
+                    let purpose = KnownPurpose::from_declaration(value, PurposeSource::Release);
                     declarations.push(PurposeDeclaration { purpose, paths, workloads: Vec::new() });
                 }
             }
             Err(error) => {
-                let mistake = document.diagnostic(format!("{}: {PURPOSE} names no purpose; {error}", document.name));
+                let mistake = document
+                    .make_diagnostic_at_start(format!("{}: {PURPOSE} names no purpose; {error}", document.name));
                 mistakes.push(match location {
                     Some(location) => mistake.with_location(&location.file, location.span),
                     None => mistake,

@@ -2,18 +2,20 @@
 
 use std::path::Path;
 
-use super::ignores::read_ignored;
+use super::ignores::read_ignored_rules;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::boundary::Boundary;
-use crate::manifests::files::{CHART, folder_of};
-use crate::manifests::render::helm::chart::{Chart, ChartSource};
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::files::{CHART, parent_folder};
+use crate::manifests::render::helm::chart::{ChartSource, LocalChart};
 use crate::manifests::render::helm::helm_invocation::HelmInvocation;
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::bundled::{bundles_server, depends_on_bundle, read_defaults};
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::trace::layer::{Layer, scalar};
-use crate::manifests::render::trace::origin::layer_of;
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::bundled::{
+    has_dependency_with_bundled_redis, has_enabled_bundled_redis, read_default_values,
+};
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
+use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::IgnoredRule;
 use crate::purpose::{PURPOSE, Purpose};
@@ -22,22 +24,22 @@ use crate::workload::UndefinedVariable;
 use crate::yaml::Location;
 
 /// One Helm release that a manifest declares, such as a Flux HelmRelease or a source of an Argo CD Application.
-pub(crate) struct Release {
+pub(crate) struct DeclaredRelease {
     /// The strength of the evidence that the release runs Redis. It is complete only after
     /// [`Self::compute_redis_evidence`].
-    pub(crate) sign: Sign,
+    pub(crate) redis_evidence: RedisLikelihood,
     /// The name or path of the release's chart, as the manifest writes it.
-    pub(crate) address: String,
+    pub(crate) chart_address: String,
     /// The Helm values written in the installing object; `None` once [`Self::compute_redis_evidence`] has consumed
     /// them.
-    pub(crate) written: Option<Vec<Layer>>,
-    pub(crate) invocation: Result<HelmInvocation, Obstacle>,
+    pub(crate) inline_values: Option<Vec<YamlLayer>>,
+    pub(crate) invocation: Result<HelmInvocation, RenderError>,
     /// The release's chart, which may be known even if the values are not.
     pub(crate) chart: Option<ChartSource>,
     /// The ruleset that the user must name before this release can fail a run.
-    pub(crate) since: Option<Ruleset>,
+    pub(crate) minimum_ruleset: Option<Ruleset>,
     /// The object that installs the release, such as a Flux HelmRelease, if there is such an object.
-    pub(crate) installer: Option<Layer>,
+    pub(crate) installer: Option<YamlLayer>,
     /// The name and folder of the release's Argo CD Application, if an ApplicationSet generates that Application.
     pub(crate) application: Option<String>,
     /// The Flux variables that the installing object uses and that have no value.
@@ -45,23 +47,23 @@ pub(crate) struct Release {
     pub(crate) has_hidden_variables: bool,
 }
 
-impl Release {
+impl DeclaredRelease {
     /// Creates a release of the chart `chart_address`. `inline_values` are the Helm values written in the installing
     /// object.
     pub(crate) fn new(
         chart_address: &str,
-        inline_values: &[Layer],
-        invocation: Result<HelmInvocation, Obstacle>,
+        inline_values: &[YamlLayer],
+        invocation: Result<HelmInvocation, RenderError>,
     ) -> Self {
         Self {
-            sign: Sign::Absent,
-            address: chart_address.to_owned(),
-            written: Some(inline_values.to_vec()),
+            redis_evidence: RedisLikelihood::Absent,
+            chart_address: chart_address.to_owned(),
+            inline_values: Some(inline_values.to_vec()),
             chart: invocation.as_ref().ok().map(|invocation| invocation.chart.clone()),
             invocation,
             installer: None,
             application: None,
-            since: None,
+            minimum_ruleset: None,
             undefined_variables: Vec::new(),
             has_hidden_variables: false,
         }
@@ -69,58 +71,62 @@ impl Release {
 
     /// Estimates, stores and returns the evidence that the release runs Redis. This reads the whole chart, so it is
     /// deferred until the release is needed.
-    pub(crate) fn weigh(&mut self) -> Sign {
-        let Some(values) = self.written.take() else { return self.sign };
-        let (chart, invocation) = (&self.address, &self.invocation);
+    pub(crate) fn compute_redis_evidence(&mut self) -> RedisLikelihood {
+        let Some(values) = self.inline_values.take() else { return self.redis_evidence };
+        let (chart, invocation) = (&self.chart_address, &self.invocation);
         let last = chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-        let mut evidence = Sign::of_name(last);
-        let written: Vec<Layer> = values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()).collect();
+        let mut evidence = RedisLikelihood::from_name(last);
+        let written: Vec<YamlLayer> =
+            values.iter().flat_map(YamlLayer::parse_embedded_yaml).chain(values.iter().cloned()).collect();
         for layer in &written {
-            evidence = evidence.max(Sign::of_values(&layer.value));
+            evidence = evidence.max(RedisLikelihood::from_chart_values(&layer.value));
         }
         if let Ok(invocation) = invocation {
-            evidence = evidence.max(invocation.sign());
+            evidence = evidence.max(invocation.estimate_redis_evidence());
         }
-        let mut layers = invocation.as_ref().map(HelmInvocation::list_layers).unwrap_or_default();
+        let mut layers = invocation.as_ref().map(HelmInvocation::read_values_layers).unwrap_or_default();
         layers.extend(written);
         let is_bundled = match invocation.as_ref().ok().and_then(HelmInvocation::local_chart) {
-            Some(local) => depends_on_bundle(local, &layers),
-            None => bundles_server(chart, &layers),
+            Some(local) => has_dependency_with_bundled_redis(local, &layers),
+            None => has_enabled_bundled_redis(chart, &layers),
         };
         if is_bundled {
-            evidence = evidence.with_bundle();
+            evidence = evidence.raise_for_bundled_redis();
         }
         if invocation.is_err() {
-            evidence =
-                evidence.max(self.chart.as_ref().and_then(ChartSource::local).map(Chart::sign).unwrap_or_default());
+            evidence = evidence.max(
+                self.chart.as_ref().and_then(ChartSource::as_local).map(LocalChart::redis_evidence).unwrap_or_default(),
+            );
         }
-        self.sign = self.sign.max(evidence);
-        self.sign
+        self.redis_evidence = self.redis_evidence.max(evidence);
+        self.redis_evidence
     }
 
     /// Returns true if the release's chart is in this repository and mentions Redis, but its values enable no Redis
     /// server.
-    pub(crate) fn is_client(&self) -> bool {
-        let Some(chart) = self.chart.as_ref().and_then(ChartSource::local) else { return false };
-        let mut layers = self.invocation.as_ref().map(HelmInvocation::list_layers).unwrap_or_default();
-        layers.extend(read_defaults(chart));
-        let evidence = self.invocation.as_ref().map_or_else(|_| chart.sign(), HelmInvocation::sign);
-        evidence == Sign::Mention && layers.iter().all(|layer| Sign::of_values(&layer.value) == Sign::Absent)
+    pub(crate) fn is_only_redis_client(&self) -> bool {
+        let Some(chart) = self.chart.as_ref().and_then(ChartSource::as_local) else { return false };
+        let mut layers = self.invocation.as_ref().map(HelmInvocation::read_values_layers).unwrap_or_default();
+        layers.extend(read_default_values(chart));
+        let evidence =
+            self.invocation.as_ref().map_or_else(|_| chart.redis_evidence(), HelmInvocation::estimate_redis_evidence);
+        evidence == RedisLikelihood::Mention
+            && layers.iter().all(|layer| RedisLikelihood::from_chart_values(&layer.value) == RedisLikelihood::Absent)
     }
 
     /// Lists the rules that the ignore annotation on the release's installing object switches off.
-    pub(crate) fn list_ignored(&self) -> Vec<IgnoredRule> {
-        self.installer.as_ref().map(|installer| read_ignored(&installer.value)).unwrap_or_default()
+    pub(crate) fn list_ignored_rules(&self) -> Vec<IgnoredRule> {
+        self.installer.as_ref().map(|installer| read_ignored_rules(&installer.value)).unwrap_or_default()
     }
 
     /// Returns the purpose that the annotation on the release's installing object declares.
-    pub(crate) fn purpose(&self) -> Option<Purpose> {
+    pub(crate) fn read_declared_purpose(&self) -> Option<Purpose> {
         self.installer.as_ref()?.value.pointer("/metadata/annotations")?.get(PURPOSE)?.as_str()?.parse().ok()
     }
 
     /// Sets the chart if the release has no Helm invocation. Such a release is not rendered, so the chart's contents
     /// decide if it is reported.
-    pub(crate) fn with_chart(mut self, chart: Option<ChartSource>) -> Self {
+    pub(crate) fn with_fallback_chart(mut self, chart: Option<ChartSource>) -> Self {
         if self.invocation.is_err() {
             self.chart = chart;
         }
@@ -129,21 +135,21 @@ impl Release {
 }
 
 /// A Flux, Argo CD or k3s object that may install Helm charts, with the manifests in which its references are resolved.
-pub(crate) struct Installer<'a> {
+pub(crate) struct ChartInstaller<'a> {
     pub(crate) name: &'a ObjectRef,
-    pub(crate) object: Layer,
+    pub(crate) object: YamlLayer,
     pub(crate) location: Location,
     /// The sets of manifests to search for referenced objects, starting with the installing object's own set.
     pub(crate) sets: &'a [&'a ManifestSet],
-    pub(crate) boundary: &'a Boundary,
+    pub(crate) boundary: &'a PathBoundary,
     /// The kustomizations that were not built.
-    pub(crate) unbuilt: &'a [Named],
+    pub(crate) unbuilt_kustomizations: &'a [ReadablePath],
 }
 
-impl Installer<'_> {
+impl ChartInstaller<'_> {
     /// Finds an object that the installing object refers to. An unset namespace matches every namespace, because Flux
     /// or Kustomize sets it later.
-    pub(crate) fn find(&self, kind: &str, namespace: &str, name: &str) -> Option<Layer> {
+    pub(crate) fn find_object(&self, kind: &str, namespace: &str, name: &str) -> Option<YamlLayer> {
         let namespace = if namespace.is_empty() { self.name.namespace.as_str() } else { namespace };
         for set in self.sets {
             let named = set.documents_of_kind(kind).filter(|document| document.name.name == name);
@@ -152,23 +158,34 @@ impl Installer<'_> {
             });
             // Several clusters may share one repository, so the file with the nearest path is assumed to be this
             // cluster's.
-            if let Some(nearest) = matching.max_by_key(|document| count_shared(&document.file, &self.location.file)) {
-                return Some(layer_of(nearest, set.origin()));
+            if let Some(nearest) =
+                matching.max_by_key(|document| count_common_path_segments(&document.file, &self.location.file))
+            {
+                return Some(layer_from_document(nearest, set.origin()));
             }
         }
         None
     }
 
     /// Finds the file from which an unbuilt kustomization generates the entry `key` of the ConfigMap `config_map_name`.
-    pub(crate) fn find_generated(&self, config_map_name: &str, key: &str) -> Option<Named> {
+    pub(crate) fn find_config_map_generator_file(&self, config_map_name: &str, key: &str) -> Option<ReadablePath> {
         let mut files = Vec::new();
-        for file in self.unbuilt.iter().filter(|file| file.read().is_some_and(|text| text.contains(config_map_name))) {
-            let (fields, folder) = (Layer::of_file(file).pop(), Named::new(&folder_of(&file.name), self.boundary));
+        for file in self
+            .unbuilt_kustomizations
+            .iter()
+            .filter(|file| file.read_text().is_some_and(|text| text.contains(config_map_name)))
+        {
+            let (fields, folder) = (
+                YamlLayer::read_documents(file).pop(),
+                ReadablePath::new(&parent_folder(&file.display_path), self.boundary),
+            );
             let Some((fields, folder)) = fields.zip(folder) else { continue };
-            for generator in
-                fields.items("configMapGenerator").iter().filter(|generator| generator.text("name") == config_map_name)
+            for generator in fields
+                .list_items_at("configMapGenerator")
+                .iter()
+                .filter(|generator| generator.scalar_text_at("name") == config_map_name)
             {
-                let namespace = [fields.text("namespace"), generator.text("namespace")]
+                let namespace = [fields.scalar_text_at("namespace"), generator.scalar_text_at("namespace")]
                     .into_iter()
                     .find(|namespace| !namespace.is_empty());
                 if namespace
@@ -176,38 +193,42 @@ impl Installer<'_> {
                 {
                     continue;
                 }
-                for entry in generator.items("files").iter().filter_map(|entry| scalar(&entry.value)) {
+                for entry in generator.list_items_at("files").iter().filter_map(|entry| scalar_to_string(&entry.value))
+                {
                     let key_and_path = entry.split_once('=').or_else(|| Some((entry.rsplit('/').next()?, &entry)));
                     files.extend(
-                        key_and_path.filter(|(entry_key, _)| *entry_key == key).and_then(|(_, path)| folder.join(path)),
+                        key_and_path
+                            .filter(|(entry_key, _)| *entry_key == key)
+                            .and_then(|(_, path)| folder.join_existing(path)),
                     );
                 }
             }
         }
         // If several files are equally near the installing object, there is no way to know which belongs to this
         // cluster.
-        let nearness = |file: &Named| count_shared(&file.label(), &self.location.file);
+        let nearness = |file: &ReadablePath| count_common_path_segments(&file.display_name(), &self.location.file);
         let nearest = files.iter().max_by_key(|file| nearness(file))?;
         files
             .iter()
-            .all(|file| file.real == nearest.real || nearness(file) < nearness(nearest))
+            .all(|file| file.canonical == nearest.canonical || nearness(file) < nearness(nearest))
             .then(|| nearest.clone())
     }
 
     /// Resolves a path relative to the root of the git repository that contains the installing object.
-    pub(crate) fn find_path(&self, path: &str) -> Option<Named> {
-        Named::new(&folder_of(Path::new(&*self.location.file)), self.boundary)?.find_in_repository(path)
+    pub(crate) fn find_path_in_repository(&self, path: &str) -> Option<ReadablePath> {
+        ReadablePath::new(&parent_folder(Path::new(&*self.location.file)), self.boundary)?
+            .resolve_from_repository_root(path)
     }
 
     /// Returns the chart at `path` in this git repository, or an error if this repository has no chart there.
-    pub(crate) fn find_chart(&self, path: &str) -> Result<ChartSource, Obstacle> {
-        match self.find_path(path).filter(|folder| folder.real.join(CHART).is_file()) {
-            Some(folder) => Ok(ChartSource::Local(Chart::read(folder))),
-            None => Err(Obstacle::Unsupported(format!("its source {path} is in another git repository"))),
+    pub(crate) fn find_chart_in_repository(&self, path: &str) -> Result<ChartSource, RenderError> {
+        match self.find_path_in_repository(path).filter(|folder| folder.canonical.join(CHART).is_file()) {
+            Some(folder) => Ok(ChartSource::Local(LocalChart::from_folder(folder))),
+            None => Err(RenderError::Unsupported(format!("its source {path} is in another git repository"))),
         }
     }
 }
 
-fn count_shared(first: &str, second: &str) -> usize {
+fn count_common_path_segments(first: &str, second: &str) -> usize {
     first.split('/').zip(second.split('/')).take_while(|(first, second)| first == second).count()
 }

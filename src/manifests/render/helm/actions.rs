@@ -2,13 +2,13 @@
 
 /// The first underscores of a masked Go template action that prints a value. Even the shortest action is longer than
 /// this.
-pub(crate) const MASK: &str = "____";
+pub(crate) const ACTION_MASK: &str = "____";
 /// The keywords that begin Go template actions which print no text at their own position.
 const CONTROL_KEYWORDS: [&str; 7] = ["if", "else", "end", "range", "with", "define", "/*"];
 
 /// Replaces each Go template action (`{{ … }}`) that prints a value with underscores, and every other action with
 /// spaces.
-pub(crate) fn mask_actions(text: &str) -> String {
+pub(crate) fn mask_go_template_actions(text: &str) -> String {
     let (mut masked, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(start) = rest.find("{{") {
         let (before, from) = rest.split_at(start);
@@ -20,7 +20,7 @@ pub(crate) fn mask_actions(text: &str) -> String {
         let starts_line = masked.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|last| last == '\n');
         let next = after.trim_start_matches([' ', '\t']);
         let is_alone = starts_line && (next.is_empty() || next.starts_with(['\n', '\r']) || next.starts_with("{{"));
-        let mut filler = if is_alone || is_comment || !prints_value(action) { ' ' } else { '_' };
+        let mut filler = if is_alone || is_comment || !action_prints_value(action) { ' ' } else { '_' };
         for byte in action.bytes() {
             if byte == b'\n' {
                 filler = ' ';
@@ -32,14 +32,14 @@ pub(crate) fn mask_actions(text: &str) -> String {
     masked + rest
 }
 
-fn prints_value(action: &str) -> bool {
+fn action_prints_value(action: &str) -> bool {
     let first = action.trim_matches(['{', '}', '-', ' ']).split([' ', '(']).next().unwrap_or_default();
     !CONTROL_KEYWORDS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
 }
 
 /// Returns true if a YAML scalar whose template actions are masked could render as `rendered`.
-pub(crate) fn may_print(masked: &str, rendered: &str) -> bool {
-    let pieces: Vec<&str> = masked.split(MASK).collect();
+pub(crate) fn masked_text_may_render_as(masked: &str, rendered: &str) -> bool {
+    let pieces: Vec<&str> = masked.split(ACTION_MASK).collect();
     let [first, middle @ .., last] = pieces.as_slice() else { return masked == rendered };
     let Some(mut rest) = rendered.strip_prefix(first) else { return false };
     for piece in middle {
@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn masking_keeps_byte_positions() {
         let text = "{{- if .a }}\nb: {{ .ü }}-c\nd: {{- toYaml . | nindent 2 }}\n{{/* }}\n*/}}\ne: {{";
-        let masked = mask_actions(text);
+        let masked = mask_go_template_actions(text);
         assert_eq!(masked.len(), text.len());
         let lines: Vec<&str> = masked.lines().map(str::trim_end).collect();
         assert_eq!(lines, ["", "b: _________-c", "d:", "", "", "e: {{"]);
@@ -64,7 +64,12 @@ mod tests {
 
     #[test]
     fn masked_action_matches_any_text() {
-        assert!(may_print("_______-redis", "shop-redis") && may_print("a/_____/b/______.yaml", "a/x/b/y.yaml"));
-        assert!(!may_print("_______-redis", "shop-web") && !may_print("redis", "redis-2"));
+        assert!(
+            masked_text_may_render_as("_______-redis", "shop-redis")
+                && masked_text_may_render_as("a/_____/b/______.yaml", "a/x/b/y.yaml")
+        );
+        assert!(
+            !masked_text_may_render_as("_______-redis", "shop-web") && !masked_text_may_render_as("redis", "redis-2")
+        );
     }
 }

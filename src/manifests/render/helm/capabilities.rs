@@ -12,7 +12,7 @@ pub(crate) struct Capabilities {
 
 impl Capabilities {
     /// Returns `text` if it is a valid Kubernetes version, or else an error message that describes the expected format.
-    pub(crate) fn check_kube_version(text: &str) -> Result<String, String> {
+    pub(crate) fn validate_kube_version(text: &str) -> Result<String, String> {
         if text.contains('.') && parse_version(text).is_some() {
             Ok(text.to_owned())
         } else {
@@ -22,7 +22,7 @@ impl Capabilities {
 
     /// Returns the matching options for `helm template`. If `--kube-version` is passed twice, Helm uses the later
     /// option.
-    pub(in crate::manifests::render) fn arguments(&self) -> Vec<String> {
+    pub(in crate::manifests::render) fn to_helm_arguments(&self) -> Vec<String> {
         let version = self.kube_version.iter().map(|version| format!("--kube-version={version}"));
         version.chain(self.api_versions.iter().map(|api| format!("--api-versions={api}"))).collect()
     }

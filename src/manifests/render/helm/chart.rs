@@ -8,16 +8,18 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::left_out::LeftOut;
-use crate::manifests::assumption::Assumption;
+use super::left_out::OmittedDependency;
+use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::files::CHART;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::paths::{Named, NotFound};
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::tools::command::Tools;
-use crate::manifests::render::tools::vetted_copy::{ChartFile, ChartFiles, Copier, create};
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError};
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::tools::command::RenderTools;
+use crate::manifests::render::tools::vetted_copy::{
+    ChartFile, ChartFiles, RenderInputCopier, create_file_with_parents,
+};
+use crate::manifests::render::trace::layer::YamlLayer;
 
 /// The maximum depth to which the dependencies of a chart are followed.
 const MAX_DEPENDENCY_DEPTH: usize = 12;
@@ -26,36 +28,41 @@ const RENDERED_ENTRIES: [&str; 5] = [CHART, "values.yaml", "templates", "charts"
 
 #[derive(Debug, Clone)]
 pub(crate) enum ChartSource {
-    Local(Chart),
+    Local(LocalChart),
     Remote(RemoteChart),
 }
 
 impl ChartSource {
     /// Returns the chart's folder, and first downloads the chart if necessary.
-    pub(crate) fn folder(&self, tools: &Tools) -> Result<Named, Obstacle> {
+    pub(crate) fn fetch_folder(&self, tools: &RenderTools) -> Result<ReadablePath, RenderError> {
         match self {
             Self::Local(chart) => Ok(chart.folder.clone()),
-            Self::Remote(chart) => Ok(tools.pull(chart)?.folder),
+            Self::Remote(chart) => Ok(tools.find_or_download_chart(chart)?.folder),
         }
     }
 
     /// Copies the chart and all its dependencies to the folder `destination`.
-    pub(crate) fn copy(&self, tools: &Tools, copier: &mut Copier, destination: &Path) -> Result<(), Obstacle> {
-        self.read(tools)?.copy(tools, copier, destination, MAX_DEPENDENCY_DEPTH)
+    pub(crate) fn copy_with_dependencies(
+        &self,
+        tools: &RenderTools,
+        copier: &mut RenderInputCopier,
+        destination: &Path,
+    ) -> Result<(), RenderError> {
+        self.fetch_and_read(tools)?.copy_with_dependencies(tools, copier, destination, MAX_DEPENDENCY_DEPTH)
     }
 
-    fn read(&self, tools: &Tools) -> Result<Chart, Obstacle> {
+    fn fetch_and_read(&self, tools: &RenderTools) -> Result<LocalChart, RenderError> {
         match self {
             Self::Local(chart) => Ok(chart.clone()),
-            Self::Remote(chart) => Ok(Chart::read(tools.pull(chart)?.folder)),
+            Self::Remote(chart) => Ok(LocalChart::from_folder(tools.find_or_download_chart(chart)?.folder)),
         }
     }
 
     /// Makes all local charts of one folder share one entry of `caches`, since each environment has its own release of
     /// the same chart.
-    pub(crate) fn share_facts(&mut self, caches: &mut BTreeMap<PathBuf, Arc<ChartFacts>>) {
+    pub(crate) fn share_scan_cache(&mut self, caches: &mut BTreeMap<PathBuf, Arc<ChartScanCache>>) {
         if let Self::Local(chart) = self {
-            chart.facts = Arc::clone(caches.entry(chart.folder.real.clone()).or_default());
+            chart.scan_cache = Arc::clone(caches.entry(chart.folder.canonical.clone()).or_default());
         }
     }
 
@@ -66,16 +73,16 @@ impl ChartSource {
         }
     }
 
-    pub(crate) fn local(&self) -> Option<&Chart> {
+    pub(crate) fn as_local(&self) -> Option<&LocalChart> {
         if let Self::Local(chart) = self { Some(chart) } else { None }
     }
 
-    pub(crate) fn remote(&self) -> Option<&RemoteChart> {
+    pub(crate) fn as_remote(&self) -> Option<&RemoteChart> {
         if let Self::Remote(chart) = self { Some(chart) } else { None }
     }
 
     /// Lists the chart itself if it is remote, or else the remote dependencies of the local chart.
-    pub(crate) fn list_remote(&self) -> Vec<RemoteChart> {
+    pub(crate) fn list_charts_to_download(&self) -> Vec<RemoteChart> {
         match self {
             Self::Remote(chart) => vec![chart.clone()],
             Self::Local(chart) => chart.remote_dependencies().cloned().collect(),
@@ -83,24 +90,33 @@ impl ChartSource {
     }
 
     /// Lists one assumption for each chart that was substituted for this chart or for one of its dependencies.
-    pub(crate) fn list_assumptions(&self, tools: &Tools) -> Vec<Assumption> {
+    pub(crate) fn list_stand_in_assumptions(&self, tools: &RenderTools) -> Vec<RenderAssumption> {
         let (mut assumptions, mut visited) = (Vec::new(), BTreeSet::new());
         // Each pending chart is paired with the name and aliases of the top chart's dependency that contains it.
         let mut pending = vec![(self.clone(), Vec::new())];
         while let Some((source, names)) = pending.pop() {
-            let Ok(chart) = source.read(tools) else { continue };
-            if let Some(text) = source.remote().and_then(|remote| tools.pull(remote).ok()?.assumption) {
+            let Ok(chart) = source.fetch_and_read(tools) else { continue };
+            if let Some(text) =
+                source.as_remote().and_then(|remote| tools.find_or_download_chart(remote).ok()?.assumption)
+            {
                 // Any template may use the helpers of a library chart, so the assumption is not limited to one
                 // dependency.
                 let dependency = if chart.is_library { Vec::new() } else { names.clone() };
-                assumptions.push(Assumption { dependency_names: dependency, ..Assumption::of_stand_in(text) });
+                assumptions.push(RenderAssumption {
+                    dependency_names: dependency,
+                    ..RenderAssumption::about_substitute_chart(text)
+                });
             }
-            if !visited.insert(chart.folder.real.clone()) {
+            if !visited.insert(chart.folder.canonical.clone()) {
                 continue;
             }
-            let local = chart.local_dependencies().into_iter().map(|folder| Self::Local(Chart::read(folder)));
+            let local = chart
+                .list_local_dependency_folders()
+                .into_iter()
+                .map(|folder| Self::Local(LocalChart::from_folder(folder)));
             for child in local.chain(chart.remote_dependencies().cloned().map(Self::Remote)) {
-                let names = if names.is_empty() { chart.list_aliases(child.name()) } else { names.clone() };
+                let names =
+                    if names.is_empty() { chart.list_dependency_name_and_aliases(child.name()) } else { names.clone() };
                 pending.push((child, names));
             }
         }
@@ -109,51 +125,58 @@ impl ChartSource {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Chart {
-    pub(crate) folder: Named,
+pub(crate) struct LocalChart {
+    pub(crate) folder: ReadablePath,
     pub(crate) name: String,
     pub(crate) is_library: bool,
     dependencies: Vec<RemoteChart>,
-    facts: Arc<ChartFacts>,
+    scan_cache: Arc<ChartScanCache>,
 }
 
 /// The results that require reading many files of a chart. Each result is computed on first use.
 #[derive(Debug, Default)]
-pub(crate) struct ChartFacts {
-    sign: OnceLock<Sign>,
+pub(crate) struct ChartScanCache {
+    redis_evidence: OnceLock<RedisLikelihood>,
     /// The names of the dependencies that are in `charts/`.
     vendored: OnceLock<BTreeSet<String>>,
 }
 
-impl Chart {
+impl LocalChart {
     /// Reads the chart's name and dependencies from `Chart.yaml`. Errors in that file are ignored here, because Helm
     /// reports them.
-    pub(crate) fn read(folder: Named) -> Self {
-        let first = |name: &str| folder.join(name).and_then(|file| Layer::of_file(&file).into_iter().next());
-        let list = |names: [&str; 2]| -> Vec<Layer> {
-            names.into_iter().filter_map(first).flat_map(|file| file.items("dependencies")).collect()
+    pub(crate) fn from_folder(folder: ReadablePath) -> Self {
+        let first = |name: &str| {
+            folder.join_existing(name).and_then(|file| YamlLayer::read_documents(&file).into_iter().next())
+        };
+        let list = |names: [&str; 2]| -> Vec<YamlLayer> {
+            names.into_iter().filter_map(first).flat_map(|file| file.list_items_at("dependencies")).collect()
         };
         let locked = list(["Chart.lock", "requirements.lock"]);
         let mut dependencies = Vec::new();
         for dependency in list([CHART, "requirements.yaml"]) {
-            let (name, repository) = (dependency.text("name"), dependency.text("repository"));
-            let version = locked.iter().find(|lock| lock.text("name") == name).unwrap_or(&dependency).text("version");
+            let (name, repository) = (dependency.scalar_text_at("name"), dependency.scalar_text_at("repository"));
+            let version = locked
+                .iter()
+                .find(|lock| lock.scalar_text_at("name") == name)
+                .unwrap_or(&dependency)
+                .scalar_text_at("version");
             dependencies.push(RemoteChart { repository, name, version, is_plain_http: false });
         }
         dependencies.sort();
         dependencies.dedup();
-        let (name, kind) = first(CHART).map(|file| (file.text("name"), file.text("type"))).unwrap_or_default();
-        Self { folder, name, is_library: kind == "library", dependencies, facts: Arc::default() }
+        let (name, kind) =
+            first(CHART).map(|file| (file.scalar_text_at("name"), file.scalar_text_at("type"))).unwrap_or_default();
+        Self { folder, name, is_library: kind == "library", dependencies, scan_cache: Arc::default() }
     }
 
     /// Returns the chart's `Chart.yaml`. A finding points at this file if it has no more precise location.
-    pub(crate) fn file(&self) -> Named {
-        self.folder.join(CHART).unwrap_or_else(|| self.folder.clone())
+    pub(crate) fn chart_yaml_file(&self) -> ReadablePath {
+        self.folder.join_existing(CHART).unwrap_or_else(|| self.folder.clone())
     }
 
     /// Returns the folders of the `file://` dependencies.
-    pub(crate) fn local_dependencies(&self) -> Vec<Named> {
-        self.dependencies.iter().filter_map(|dependency| self.find_local(dependency).ok()).collect()
+    pub(crate) fn list_local_dependency_folders(&self) -> Vec<ReadablePath> {
+        self.dependencies.iter().filter_map(|dependency| self.find_local_dependency_folder(dependency).ok()).collect()
     }
 
     /// Returns true if a dependency that can't be downloaded is missing on disk, or is outside the folders that may be
@@ -161,16 +184,18 @@ impl Chart {
     pub(crate) fn lacks_local_dependency(&self) -> bool {
         self.dependencies.iter().any(|dependency| {
             let is_local = dependency.repository.is_empty() || dependency.repository.starts_with("file://");
-            is_local && !self.has_vendored(&dependency.name) && self.find_local(dependency).is_err()
+            is_local
+                && !self.has_vendored_dependency(&dependency.name)
+                && self.find_local_dependency_folder(dependency).is_err()
         })
     }
 
     /// Lists the chart's own folder and the folders of its `file://` dependencies at any depth.
-    pub(crate) fn list_local_folders(&self) -> Vec<Named> {
-        let (mut folders, mut pending) = (vec![self.folder.clone()], self.local_dependencies());
+    pub(crate) fn list_own_and_local_dependency_folders(&self) -> Vec<ReadablePath> {
+        let (mut folders, mut pending) = (vec![self.folder.clone()], self.list_local_dependency_folders());
         while let Some(folder) = pending.pop() {
-            if folders.iter().all(|known| known.real != folder.real) {
-                pending.extend(Self::read(folder.clone()).local_dependencies());
+            if folders.iter().all(|known| known.canonical != folder.canonical) {
+                pending.extend(Self::from_folder(folder.clone()).list_local_dependency_folders());
                 folders.push(folder);
             }
         }
@@ -180,105 +205,123 @@ impl Chart {
     /// Returns the dependencies that come from a chart repository and have no copy in `charts/`.
     pub(crate) fn remote_dependencies(&self) -> impl Iterator<Item = &RemoteChart> {
         self.dependencies.iter().filter(|RemoteChart { name, repository, .. }| {
-            !repository.is_empty() && !repository.starts_with("file://") && !self.has_vendored(name)
+            !repository.is_empty() && !repository.starts_with("file://") && !self.has_vendored_dependency(name)
         })
     }
 
     /// Returns true if the chart's templates may render Argo CD Application or Flux HelmRelease objects, as an "app of
     /// apps" chart does.
-    pub(crate) fn may_install(&self) -> bool {
-        let templates = ChartFiles::list(&self.folder, &["templates"]).files;
-        let mut texts = templates.iter().filter_map(|template| template.file.read());
+    pub(crate) fn may_render_gitops_releases(&self) -> bool {
+        let templates = ChartFiles::list_in_chart(&self.folder, &["templates"]).files;
+        let mut texts = templates.iter().filter_map(|template| template.file.read_text());
         texts.any(|text| {
             (text.contains("argoproj.io/v1") && text.contains("Application")) || text.contains("HelmRelease")
         })
     }
 
     /// Lists the name of one of the chart's dependencies together with its aliases.
-    fn list_aliases(&self, name: &str) -> Vec<String> {
-        let declarations = list_dependencies(self).into_iter().filter(|dependency| dependency.text("name") == name);
-        declarations.map(|dependency| dependency.text("alias")).chain([name.to_owned()]).collect()
+    fn list_dependency_name_and_aliases(&self, name: &str) -> Vec<String> {
+        let declarations =
+            list_dependencies(self).into_iter().filter(|dependency| dependency.scalar_text_at("name") == name);
+        declarations.map(|dependency| dependency.scalar_text_at("alias")).chain([name.to_owned()]).collect()
     }
 
-    fn find_local(&self, dependency: &RemoteChart) -> Result<Named, NotFound> {
-        let folder = self.folder.find(dependency.repository.strip_prefix("file://").ok_or(NotFound::Absent)?)?;
-        folder.find(CHART)?;
+    fn find_local_dependency_folder(&self, dependency: &RemoteChart) -> Result<ReadablePath, ResolvePathError> {
+        let folder = self
+            .folder
+            .resolve_relative(dependency.repository.strip_prefix("file://").ok_or(ResolvePathError::Absent)?)?;
+        folder.resolve_relative(CHART)?;
         Ok(folder)
     }
 
     /// Returns the strength of the evidence that the chart runs Redis. The result is cached.
-    pub(crate) fn sign(&self) -> Sign {
-        *self.facts.sign.get_or_init(|| self.read_sign())
+    pub(crate) fn redis_evidence(&self) -> RedisLikelihood {
+        *self.scan_cache.redis_evidence.get_or_init(|| self.scan_files_for_redis_evidence())
     }
 
-    fn read_sign(&self) -> Sign {
+    fn scan_files_for_redis_evidence(&self) -> RedisLikelihood {
         let names = self.dependencies.iter().map(|dependency| &dependency.name).chain([&self.name]);
-        let mut evidence = names.map(|name| Sign::of_name(name)).max().unwrap_or_default();
+        let mut evidence = names.map(|name| RedisLikelihood::from_name(name)).max().unwrap_or_default();
         // A dependency may bundle Redis, and a broken Chart.yaml hides the name.
         if !self.dependencies.is_empty() {
-            evidence = evidence.max(Sign::Faint);
+            evidence = evidence.max(RedisLikelihood::Faint);
         } else if self.name.is_empty() {
-            evidence = Sign::from_text(&self.file().read().unwrap_or_default());
+            evidence = RedisLikelihood::from_text(&self.chart_yaml_file().read_text().unwrap_or_default());
         }
-        for folder in self.local_dependencies().iter().chain([&self.folder]) {
-            let listed = ChartFiles::list(folder, &RENDERED_ENTRIES);
+        for folder in self.list_local_dependency_folders().iter().chain([&self.folder]) {
+            let listed = ChartFiles::list_in_chart(folder, &RENDERED_ENTRIES);
             // A file that Plimsoll may not read could define a Redis server.
             if listed.refusal.is_some() {
-                return Sign::Server;
+                return RedisLikelihood::Server;
             }
-            let libraries = list_libraries(&listed.files);
+            let libraries = list_library_chart_folders(&listed.files);
             for file in &listed.files {
                 // A library chart such as Bitnami's `common` has Redis helpers even if the chart that uses it runs no
                 // Redis.
-                let file_evidence = sign_of_file(file);
-                let is_helper =
-                    file_evidence == Sign::Mention && libraries.iter().any(|library| file.path.starts_with(library));
-                evidence = evidence.max(if is_helper { Sign::Faint } else { file_evidence });
+                let file_evidence = find_redis_evidence_in_file(file);
+                let is_helper = file_evidence == RedisLikelihood::Mention
+                    && libraries.iter().any(|library| file.path.starts_with(library));
+                evidence = evidence.max(if is_helper { RedisLikelihood::Faint } else { file_evidence });
             }
         }
         evidence
     }
 
-    fn copy(
+    fn copy_with_dependencies(
         &self,
-        tools: &Tools,
-        copier: &mut Copier,
+        tools: &RenderTools,
+        copier: &mut RenderInputCopier,
         destination: &Path,
         remaining_depth: usize,
-    ) -> Result<(), Obstacle> {
+    ) -> Result<(), RenderError> {
         let mut pulled = Vec::new();
         for (index, dependency) in self.dependencies.iter().enumerate() {
             let RemoteChart { name, repository, .. } = dependency;
-            if self.has_vendored(name) {
+            if self.has_vendored_dependency(name) {
                 continue;
             }
             let destination = destination.join(format!("charts/dependency-{index}"));
-            match self.find_local(dependency) {
+            match self.find_local_dependency_folder(dependency) {
                 Ok(_) if remaining_depth == 0 => {
-                    return Err(Obstacle::Failed("its dependencies form a cycle".to_owned()));
+                    return Err(RenderError::Failed("its dependencies form a cycle".to_owned()));
                 }
-                Ok(folder) => Self::read(folder).copy(tools, copier, &destination, remaining_depth - 1)?,
-                Err(NotFound::Outside) => return Err(Obstacle::Outside(format!("the dependency {name}"))),
-                Err(NotFound::Absent) if repository.is_empty() || repository.starts_with("file://") => {
-                    return Err(Obstacle::Failed(format!("the dependency {name} does not exist")));
+                Ok(folder) => Self::from_folder(folder).copy_with_dependencies(
+                    tools,
+                    copier,
+                    &destination,
+                    remaining_depth - 1,
+                )?,
+                Err(ResolvePathError::Outside) => {
+                    return Err(RenderError::OutsideBoundary(format!("the dependency {name}")));
                 }
-                Err(NotFound::Absent) => {
-                    pulled.push((dependency, copy_remote(dependency, tools, copier, &destination, remaining_depth)?))
+                Err(ResolvePathError::Absent) if repository.is_empty() || repository.starts_with("file://") => {
+                    return Err(RenderError::Failed(format!("the dependency {name} does not exist")));
                 }
+                Err(ResolvePathError::Absent) => pulled.push((
+                    dependency,
+                    copy_remote_dependency(dependency, tools, copier, &destination, remaining_depth)?,
+                )),
             }
         }
         copier.copy_chart(&self.folder, destination)?;
-        self.pin_versions(&pulled, destination)
+        self.pin_dependency_versions_in_copy(&pulled, destination)
     }
 
     /// Rewrites the dependency versions in the copied chart to the versions that were pulled. Helm applies an alias
     /// only to a dependency whose version is in the requested range.
-    fn pin_versions(&self, pulled: &[(&RemoteChart, String)], destination: &Path) -> Result<(), Obstacle> {
+    fn pin_dependency_versions_in_copy(
+        &self,
+        pulled: &[(&RemoteChart, String)],
+        destination: &Path,
+    ) -> Result<(), RenderError> {
         if pulled.is_empty() {
             return Ok(());
         }
         for name in [CHART, "requirements.yaml"] {
-            let Some(file) = self.folder.join(name).and_then(|file| Layer::of_file(&file).pop()) else { continue };
+            let Some(file) = self.folder.join_existing(name).and_then(|file| YamlLayer::read_documents(&file).pop())
+            else {
+                continue;
+            };
             let mut fields = (*file.value).clone();
             for dependency in fields.get_mut("dependencies").and_then(Value::as_array_mut).into_iter().flatten() {
                 let named = || pulled.iter().filter(|(chart, _)| dependency["name"] == chart.name);
@@ -294,17 +337,17 @@ impl Chart {
     }
 
     /// Returns true if the chart's `charts/` folder contains a chart named `name`, as a folder or an archive.
-    fn has_vendored(&self, name: &str) -> bool {
-        self.facts.vendored.get_or_init(|| self.list_vendored()).contains(name)
+    fn has_vendored_dependency(&self, name: &str) -> bool {
+        self.scan_cache.vendored.get_or_init(|| self.list_vendored_dependency_names()).contains(name)
     }
 
-    fn list_vendored(&self) -> BTreeSet<String> {
+    fn list_vendored_dependency_names(&self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
-        let Some(charts) = self.folder.join("charts") else { return names };
-        for entry in fs::read_dir(&charts.real).into_iter().flatten().flatten() {
-            names.extend(charts.find_entry(&entry).map(|folder| Self::read(folder).name));
+        let Some(charts) = self.folder.join_existing("charts") else { return names };
+        for entry in fs::read_dir(&charts.canonical).into_iter().flatten().flatten() {
+            names.extend(charts.resolve_dir_entry(&entry).map(|folder| Self::from_folder(folder).name));
             for RemoteChart { name, .. } in &self.dependencies {
-                if is_archive_of(&entry.file_name().to_string_lossy(), name) {
+                if is_archive_of_chart(&entry.file_name().to_string_lossy(), name) {
                     names.insert(name.clone());
                 }
             }
@@ -313,35 +356,42 @@ impl Chart {
     }
 }
 
-fn is_archive_of(file_name: &str, chart_name: &str) -> bool {
+fn is_archive_of_chart(file_name: &str, chart_name: &str) -> bool {
     let Some(version) = file_name.strip_prefix(chart_name).and_then(|rest| rest.strip_suffix(".tgz")) else {
         return false;
     };
     version.is_empty() || version.trim_start_matches(['-', 'v']).starts_with(|c: char| c.is_ascii_digit())
 }
 
-pub(crate) fn list_dependencies(chart: &Chart) -> Vec<Layer> {
-    let files = [Some(chart.file()), chart.folder.join("requirements.yaml")];
-    files.iter().flatten().flat_map(Layer::of_file).flat_map(|file| file.items("dependencies")).collect()
+pub(crate) fn list_dependencies(chart: &LocalChart) -> Vec<YamlLayer> {
+    let files = [Some(chart.chart_yaml_file()), chart.folder.join_existing("requirements.yaml")];
+    files
+        .iter()
+        .flatten()
+        .flat_map(YamlLayer::read_documents)
+        .flat_map(|file| file.list_items_at("dependencies"))
+        .collect()
 }
 
 /// Copies a remote dependency, or writes an empty chart if the dependency is unavailable, and returns the version of
 /// the copy.
-fn copy_remote(
+fn copy_remote_dependency(
     dependency: &RemoteChart,
-    tools: &Tools,
-    copier: &mut Copier,
+    tools: &RenderTools,
+    copier: &mut RenderInputCopier,
     destination: &Path,
     remaining_depth: usize,
-) -> Result<String, Obstacle> {
-    match tools.pull(dependency) {
-        Ok(_) if remaining_depth == 0 => Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
-        Ok(pulled) => {
-            Chart::read(pulled.folder).copy(tools, copier, destination, remaining_depth - 1).map(|()| pulled.version)
-        }
-        Err(error @ Obstacle::Download(_)) if copier.may_leave_out => {
-            for (name, text) in LeftOut::make_empty_chart(&dependency.name, &dependency.title()) {
-                create(&destination.join(name))?.write_all(text.as_bytes())?;
+) -> Result<String, RenderError> {
+    match tools.find_or_download_chart(dependency) {
+        Ok(_) if remaining_depth == 0 => Err(RenderError::Failed("its dependencies form a cycle".to_owned())),
+        Ok(pulled) => LocalChart::from_folder(pulled.folder)
+            .copy_with_dependencies(tools, copier, destination, remaining_depth - 1)
+            .map(|()| pulled.version),
+        Err(error @ RenderError::NeedsDownload(_)) if copier.may_leave_out => {
+            for (name, text) in
+                OmittedDependency::build_empty_chart_files(&dependency.name, &dependency.format_name_and_version())
+            {
+                create_file_with_parents(&destination.join(name))?.write_all(text.as_bytes())?;
             }
             copier.left_out.push(error);
             Ok("0.0.0".to_owned())
@@ -351,21 +401,22 @@ fn copy_remote(
 }
 
 /// Lists the folders of the library charts among a chart's files.
-fn list_libraries(files: &[ChartFile]) -> Vec<&Path> {
+fn list_library_chart_folders(files: &[ChartFile]) -> Vec<&Path> {
     let mut folders = Vec::new();
     for ChartFile { path, file } in files.iter().filter(|file| file.path.ends_with(CHART)) {
-        if Layer::of_file(file).iter().any(|fields| fields.text("type") == "library") {
+        if YamlLayer::read_documents(file).iter().any(|fields| fields.scalar_text_at("type") == "library") {
             folders.extend(path.parent());
         }
     }
     folders
 }
 
-fn sign_of_file(ChartFile { path, file }: &ChartFile) -> Sign {
+fn find_redis_evidence_in_file(ChartFile { path, file }: &ChartFile) -> RedisLikelihood {
     match path.extension().and_then(|ending| ending.to_str()) {
-        Some("md" | "txt") => Sign::Absent,
-        _ if path.as_os_str() == CHART => Sign::Absent,
-        Some("tgz") => Sign::of_name(&path.file_name().unwrap_or_default().to_string_lossy()).max(Sign::Faint),
-        _ => file.read().map_or(Sign::Absent, |text| Sign::from_text(&text)),
+        Some("md" | "txt") => RedisLikelihood::Absent,
+        _ if path.as_os_str() == CHART => RedisLikelihood::Absent,
+        Some("tgz") => RedisLikelihood::from_name(&path.file_name().unwrap_or_default().to_string_lossy())
+            .max(RedisLikelihood::Faint),
+        _ => file.read_text().map_or(RedisLikelihood::Absent, |text| RedisLikelihood::from_text(&text)),
     }
 }

@@ -4,82 +4,91 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::chart::{Chart, ChartSource};
-use super::environment::Environment;
-use super::helm_invocation::{HelmInvocation, Values};
-use super::job::Job;
-use super::loose_values::Pairs;
-use crate::manifests::render::options::{ChartValues, RenderOptions};
-use crate::manifests::render::sources::paths::Named;
+use super::chart::{ChartSource, LocalChart};
+use super::environment::GuessedEnvironment;
+use super::helm_invocation::{HelmInvocation, ValuesArgument};
+use super::job::HelmJob;
+use super::loose_values::ValuesFilesByChart;
+use crate::manifests::render::options::{RenderOptions, UserChartValues};
+use crate::manifests::render::sources::paths::ReadablePath;
 
-pub(crate) struct ChartJobs<'a> {
+pub(crate) struct StandaloneChartPlanner<'a> {
     pub(crate) options: &'a RenderOptions,
     /// The folders of the charts that releases install.
-    pub(crate) installed: &'a BTreeSet<PathBuf>,
+    pub(crate) installed_chart_folders: &'a BTreeSet<PathBuf>,
 }
 
-impl ChartJobs<'_> {
+impl StandaloneChartPlanner<'_> {
     /// Lists the Helm jobs for a chart that renders no GitOps releases: one for each guessed environment, unless the
     /// user or a release supplies values.
-    pub(crate) fn list_with_environments(&self, chart: &Chart, values_files_by_chart: &Pairs) -> Vec<Job> {
-        let command_line = &self.options.typed;
+    pub(crate) fn list_jobs_with_guessed_environments(
+        &self,
+        chart: &LocalChart,
+        values_files_by_chart: &ValuesFilesByChart,
+    ) -> Vec<HelmJob> {
+        let command_line = &self.options.command_line_values;
         let has_values = !command_line.files.is_empty()
             || !command_line.set.is_empty()
-            || self.installed.contains(&chart.folder.real)
-            || self.options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
-        let external_files = values_files_by_chart.get(&chart.folder.real).map_or(&[] as &[Named], Vec::as_slice);
-        if !has_values && !chart.is_library && (!external_files.is_empty() || !self.is_stored(chart)) {
-            let environments = Environment::list_plain(chart, external_files, !self.options.follows_deployments());
+            || self.installed_chart_folders.contains(&chart.folder.canonical)
+            || self.options.charts.iter().any(|(folder, _)| *folder == chart.folder.canonical);
+        let external_files =
+            values_files_by_chart.get(&chart.folder.canonical).map_or(&[] as &[ReadablePath], Vec::as_slice);
+        if !has_values && !chart.is_library && (!external_files.is_empty() || !self.is_in_vendored_folder(chart)) {
+            let environments = GuessedEnvironment::list_for_ordinary_chart(
+                chart,
+                external_files,
+                !self.options.judges_only_deployed_manifests(),
+            );
             if !environments.is_empty() {
                 let (release, namespace) = (command_line.release.clone(), command_line.namespace.clone());
-                let values = ChartValues { release, namespace, ..ChartValues::default() };
-                return self.make_job(chart, values).in_environments(environments);
+                let values = UserChartValues { release, namespace, ..UserChartValues::default() };
+                return self.build_helm_job(chart, values).build_job_per_environment(environments);
             }
         }
-        self.list(std::slice::from_ref(chart))
+        self.list_jobs_with_given_values(std::slice::from_ref(chart))
     }
 
     /// Lists the Helm jobs that render `charts` with the values that the user passes, or else with their default
     /// values.
-    pub(crate) fn list(&self, charts: &[Chart]) -> Vec<Job> {
+    pub(crate) fn list_jobs_with_given_values(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| !chart.is_library) {
-            for values in self.list_values(chart) {
-                jobs.push(self.make_job(chart, values));
+            for values in self.list_configured_values(chart) {
+                jobs.push(self.build_helm_job(chart, values));
             }
         }
         jobs
     }
 
-    fn make_job(&self, chart: &Chart, values: ChartValues) -> Job {
+    fn build_helm_job(&self, chart: &LocalChart, values: UserChartValues) -> HelmJob {
         let release = values.release.as_ref().unwrap_or(&chart.name);
         let namespace = values.namespace.as_deref().or(self.options.namespace.as_deref());
         let mut invocation =
             HelmInvocation::new(ChartSource::Local(chart.clone()), release, namespace.unwrap_or_default());
-        let files = values.files.iter().filter_map(|file| Named::new(file, &self.options.boundary));
-        invocation.values.extend(files.map(Values::File));
-        invocation.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
+        let files = values.files.iter().filter_map(|file| ReadablePath::new(file, &self.options.boundary));
+        invocation.values.extend(files.map(ValuesArgument::File));
+        invocation.values.extend(values.set.iter().map(|assignment| ValuesArgument::from_set_flag(assignment)));
         invocation.capabilities = values.capabilities;
-        Job::of_chart(chart, invocation)
+        HelmJob::for_standalone_chart(chart, invocation)
     }
 
-    fn is_stored(&self, chart: &Chart) -> bool {
-        self.options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder))
+    fn is_in_vendored_folder(&self, chart: &LocalChart) -> bool {
+        self.options.vendored.iter().any(|folder| chart.folder.canonical.starts_with(folder))
     }
 
     /// Lists the sets of values to render a chart with. `--values` replaces the values from plimsoll.toml, and `--set`
     /// adds to them.
-    fn list_values(&self, chart: &Chart) -> Vec<ChartValues> {
-        let command_line = &self.options.typed;
-        let configured = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.real);
-        let mut value_sets: Vec<ChartValues> = configured.map(|(_, values)| values.clone()).collect();
-        if value_sets.is_empty() && self.is_stored(chart) {
+    fn list_configured_values(&self, chart: &LocalChart) -> Vec<UserChartValues> {
+        let command_line = &self.options.command_line_values;
+        let configured = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.canonical);
+        let mut value_sets: Vec<UserChartValues> = configured.map(|(_, values)| values.clone()).collect();
+        if value_sets.is_empty() && self.is_in_vendored_folder(chart) {
             return value_sets;
         }
-        let is_installed = self.installed.contains(&chart.folder.real);
+        let is_installed = self.installed_chart_folders.contains(&chart.folder.canonical);
         if !command_line.files.is_empty() || (value_sets.is_empty() && (!is_installed || !command_line.set.is_empty()))
         {
-            value_sets = vec![ChartValues { files: command_line.files.clone(), ..ChartValues::default() }];
+            value_sets = vec![UserChartValues { files: command_line.files.clone(), ..UserChartValues::default() }];
         }
         for values in &mut value_sets {
             values.set.extend(command_line.set.iter().cloned());

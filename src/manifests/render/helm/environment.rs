@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use super::chart::Chart;
-use super::public_charts::is_copy;
+use super::chart::LocalChart;
+use super::public_charts::is_third_party_chart;
 use crate::manifests::chart_entry::ChartEntry;
-use crate::manifests::render::gitops::file_pattern::{Wanted, find_matching};
-use crate::manifests::render::sources::bundled::read_defaults;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::is_server;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::gitops::file_pattern::{DirEntryKind, find_entries_matching_glob};
+use crate::manifests::render::sources::bundled::read_default_values;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::is_redis_server_name;
+use crate::manifests::render::trace::layer::YamlLayer;
 
 const APP_OF_APPS_PATTERNS: [&str; 3] = [
     "*values*.{yaml,yml}",
@@ -88,33 +88,35 @@ const ORDINARY_CHART_PATTERNS: [&str; 3] = [
 
 /// A guess at the values files that a chart is deployed with in one environment.
 #[derive(Clone)]
-pub(crate) struct Environment {
-    pub(crate) chart: Named,
+pub(crate) struct GuessedEnvironment {
+    pub(crate) chart: ReadablePath,
     /// The values files in the order in which Helm applies them; empty for the chart's default values.
-    pub(crate) files: Vec<Named>,
+    pub(crate) files: Vec<ReadablePath>,
     pub(crate) kind: ChartKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ChartKind {
     /// The chart renders Argo CD Application or Flux HelmRelease objects.
-    Installer,
-    Own,
+    AppOfApps,
+    UserChart,
     /// The chart is a copy of a third party's chart, so it is deployed only with the user's values and never with its
     /// defaults alone.
-    Copy,
+    ThirdPartyCopy,
 }
 
-impl Environment {
+impl GuessedEnvironment {
     /// Lists the environments of an "app of apps" chart. The chart's default values count as an environment if
     /// `keeps_defaults` is true, or if they may be deployed unchanged.
-    pub(crate) fn list(chart: &Chart, keeps_defaults: bool) -> Vec<Self> {
-        let mut files = find_files(chart, &APP_OF_APPS_PATTERNS);
-        let shared: Vec<Named> =
-            files.extract_if(.., |(path, _)| has_word(path, &COMMON_FILE_WORDS)).map(|(_, file)| file).collect();
-        let new = |files| Self { chart: chart.folder.clone(), files, kind: ChartKind::Installer };
+    pub(crate) fn list_for_app_of_apps_chart(chart: &LocalChart, keeps_defaults: bool) -> Vec<Self> {
+        let mut files = find_values_files(chart, &APP_OF_APPS_PATTERNS);
+        let shared: Vec<ReadablePath> = files
+            .extract_if(.., |(path, _)| path_contains_any_word(path, &COMMON_FILE_WORDS))
+            .map(|(_, file)| file)
+            .collect();
+        let new = |files| Self { chart: chart.folder.clone(), files, kind: ChartKind::AppOfApps };
         let mut environments = Vec::new();
-        if keeps_defaults || !replace_defaults(chart, &files) {
+        if keeps_defaults || !environments_replace_defaults(chart, &files) {
             environments.push(new(Vec::new()));
         }
         for (_, file) in files {
@@ -125,23 +127,28 @@ impl Environment {
 
     /// Lists the environments of a chart that renders no GitOps releases, from the values files that clearly describe
     /// an environment. `external_files` are the values files outside the chart that were paired with it.
-    pub(crate) fn list_plain(chart: &Chart, external_files: &[Named], keeps_defaults: bool) -> Vec<Self> {
-        let is_copy = !external_files.is_empty() && (is_copy(chart) || (!keeps_defaults && is_server(&chart.name)));
-        let kind = if is_copy { ChartKind::Copy } else { ChartKind::Own };
-        let mut candidates = if is_copy { Vec::new() } else { find_plain_files(chart) };
-        candidates.extend(external_files.iter().map(|file| (chart.folder.path_to(file), file.clone())));
+    pub(crate) fn list_for_ordinary_chart(
+        chart: &LocalChart,
+        external_files: &[ReadablePath],
+        keeps_defaults: bool,
+    ) -> Vec<Self> {
+        let is_copy = !external_files.is_empty()
+            && (is_third_party_chart(chart) || (!keeps_defaults && is_redis_server_name(&chart.name)));
+        let kind = if is_copy { ChartKind::ThirdPartyCopy } else { ChartKind::UserChart };
+        let mut candidates = if is_copy { Vec::new() } else { find_environment_values_files(chart) };
+        candidates.extend(external_files.iter().map(|file| (chart.folder.relative_path_to(file), file.clone())));
         candidates.sort_by_key(|(path, _)| (path.len(), path.clone()));
         let mut files = candidates.clone();
-        files.retain(|(path, _)| !candidates.iter().any(|(other, _)| is_shared_by(path, other)));
+        files.retain(|(path, _)| !candidates.iter().any(|(other, _)| is_common_values_file_for(path, other)));
         files.sort_by(|(first, _), (second, _)| first.cmp(second));
         let new = |files| Self { chart: chart.folder.clone(), files, kind };
         let mut environments = Vec::new();
-        if !files.is_empty() && !is_copy && (keeps_defaults || !replace_defaults(chart, &files)) {
+        if !files.is_empty() && !is_copy && (keeps_defaults || !environments_replace_defaults(chart, &files)) {
             environments.push(new(Vec::new()));
         }
         for (path, file) in files {
-            let shared = candidates.iter().filter(|(other, _)| is_shared_by(other, &path));
-            let stages = candidates.iter().filter(|(other, _)| is_stage_of(other, &path));
+            let shared = candidates.iter().filter(|(other, _)| is_common_values_file_for(other, &path));
+            let stages = candidates.iter().filter(|(other, _)| is_stage_values_file_for(other, &path));
             environments.push(new(shared.chain(stages).map(|(_, file)| file.clone()).chain([file]).collect()));
         }
         environments
@@ -149,107 +156,114 @@ impl Environment {
 
     /// Returns a note that states which values files the chart is assumed to be deployed with. The note is shown on the
     /// last file.
-    pub(crate) fn describe(&self) -> Option<String> {
-        if self.kind == ChartKind::Installer {
+    pub(crate) fn format_assumption_note(&self) -> Option<String> {
+        if self.kind == ChartKind::AppOfApps {
             return None;
         }
         let (_, shared) = self.files.split_last()?;
-        let names: Vec<_> = shared.iter().map(Named::label).collect();
+        let names: Vec<_> = shared.iter().map(ReadablePath::display_name).collect();
         let base = if names.is_empty() { String::new() } else { format!(" on top of {}", names.join(", ")) };
         Some(format!(
             "it is judged assuming that {} is deployed with this file{base}; [[chart]] in plimsoll.toml replaces this guess",
-            self.chart.label()
+            self.chart.display_name()
         ))
     }
 
     /// Returns the advice to replace the guessed environment with a `[[chart]]` entry in plimsoll.toml.
-    pub(crate) fn advise(&self) -> String {
-        let files = self.files.iter().map(Named::label).chain(["FILE".into()]);
-        format!("name the values of each environment: {}", ChartEntry::new(&self.chart.label(), files).advise())
+    pub(crate) fn format_settings_advice(&self) -> String {
+        let files = self.files.iter().map(ReadablePath::display_name).chain(["FILE".into()]);
+        format!(
+            "name the values of each environment: {}",
+            ChartEntry::new(&self.chart.display_name(), files).format_advice_to_add_entry()
+        )
     }
 }
 
-fn find_files(chart: &Chart, patterns: &[&str]) -> Vec<(String, Named)> {
-    let mut files: Vec<(String, Named)> =
-        patterns.iter().flat_map(|pattern| find_matching(&chart.folder, pattern, Wanted::Files)).collect();
-    files.retain(|(path, _)| path != "values.yaml" && !has_word(path, &NON_ENVIRONMENT_WORDS));
+fn find_values_files(chart: &LocalChart, patterns: &[&str]) -> Vec<(String, ReadablePath)> {
+    let mut files: Vec<(String, ReadablePath)> = patterns
+        .iter()
+        .flat_map(|pattern| find_entries_matching_glob(&chart.folder, pattern, DirEntryKind::Files))
+        .collect();
+    files.retain(|(path, _)| path != "values.yaml" && !path_contains_any_word(path, &NON_ENVIRONMENT_WORDS));
     files
 }
 
 /// Lists the values files in a chart's folder that describe an environment, and the files that all environments share.
-fn find_plain_files(chart: &Chart) -> Vec<(String, Named)> {
-    let mut files = find_files(chart, &ORDINARY_CHART_PATTERNS);
+fn find_environment_values_files(chart: &LocalChart) -> Vec<(String, ReadablePath)> {
+    let mut files = find_values_files(chart, &ORDINARY_CHART_PATTERNS);
     files.retain(|(path, _)| {
-        !is_sample(path) && (path.contains('/') || path.contains("values") || split_words(path).all(is_usual_word))
+        !is_example_test_or_secret_path(path)
+            && (path.contains('/') || path.contains("values") || split_path_into_words(path).all(is_generic_path_word))
     });
-    files.retain(|(_, file)| !file.read().unwrap_or_default().lines().any(|line| line.starts_with("apiVersion:")));
-    let has_stage = files.iter().any(|(path, _)| names_stage(path));
+    files.retain(|(_, file)| !file.read_text().unwrap_or_default().lines().any(|line| line.starts_with("apiVersion:")));
+    let has_stage = files.iter().any(|(path, _)| names_deployment_stage(path));
     // Files such as `values/redis.yaml` and `values/ingress.yaml` together configure a single environment.
-    let are_parts = !has_stage && files.len() > 1 && !share_a_key(&files);
+    let are_parts = !has_stage && files.len() > 1 && !files_share_top_level_key(&files);
     files.retain(|(path, _)| {
         (path.contains('/') && !are_parts)
-            || names_stage(path)
-            || has_word(path, &COMMON_FILE_WORDS)
-            || (has_stage && has_word(path, &AMBIGUOUS_ENVIRONMENT_WORDS))
+            || names_deployment_stage(path)
+            || path_contains_any_word(path, &COMMON_FILE_WORDS)
+            || (has_stage && path_contains_any_word(path, &AMBIGUOUS_ENVIRONMENT_WORDS))
     });
-    if files.iter().all(|(path, _)| has_word(path, &COMMON_FILE_WORDS)) { Vec::new() } else { files }
+    if files.iter().all(|(path, _)| path_contains_any_word(path, &COMMON_FILE_WORDS)) { Vec::new() } else { files }
 }
 
-fn share_a_key(files: &[(String, Named)]) -> bool {
-    let layers: Vec<Layer> = files.iter().flat_map(|(_, file)| Layer::of_file(file)).collect();
+fn files_share_top_level_key(files: &[(String, ReadablePath)]) -> bool {
+    let layers: Vec<YamlLayer> = files.iter().flat_map(|(_, file)| YamlLayer::read_documents(file)).collect();
     let mut seen = BTreeSet::new();
     layers.iter().filter_map(|layer| layer.value.as_object()).flatten().any(|(key, _)| !seen.insert(key))
 }
 
 /// Returns true if the values file `base_path` is applied before `environment_path`, as `values-common.yaml` or
 /// `redis.yaml` is before `redis-prod.yaml`.
-pub(crate) fn is_shared_by(base_path: &str, environment_path: &str) -> bool {
-    let mut specific_words = split_words(base_path)
+pub(crate) fn is_common_values_file_for(base_path: &str, environment_path: &str) -> bool {
+    let mut specific_words = split_path_into_words(base_path)
         .filter(|word| !COMMON_FILE_WORDS.contains(word) && !["values", "yaml", "yml"].contains(word));
-    let is_wider = if has_word(base_path, &COMMON_FILE_WORDS) {
-        !has_word(environment_path, &COMMON_FILE_WORDS)
+    let is_wider = if path_contains_any_word(base_path, &COMMON_FILE_WORDS) {
+        !path_contains_any_word(environment_path, &COMMON_FILE_WORDS)
     } else {
-        !names_stage(base_path) && names_stage(environment_path)
+        !names_deployment_stage(base_path) && names_deployment_stage(environment_path)
     };
-    is_wider && specific_words.all(|word| has_word(environment_path, &[word]))
+    is_wider && specific_words.all(|word| path_contains_any_word(environment_path, &[word]))
 }
 
 /// Returns true if `variant_path` refines the deployment stage of `stage_path`, as `values-prod-eu.yaml` refines
 /// `values-prod.yaml`.
-fn is_stage_of(stage_path: &str, variant_path: &str) -> bool {
-    let added: Vec<&str> = split_words(variant_path).filter(|word| !has_word(stage_path, &[word])).collect();
-    names_stage(stage_path)
-        && !is_shared(stage_path)
-        && split_words(stage_path).all(|word| has_word(variant_path, &[word]))
+fn is_stage_values_file_for(stage_path: &str, variant_path: &str) -> bool {
+    let added: Vec<&str> =
+        split_path_into_words(variant_path).filter(|word| !path_contains_any_word(stage_path, &[word])).collect();
+    names_deployment_stage(stage_path)
+        && !is_named_as_common_values(stage_path)
+        && split_path_into_words(stage_path).all(|word| path_contains_any_word(variant_path, &[word]))
         && added.iter().any(|word| !GENERIC_WORDS.contains(word))
-        && !added.iter().any(|word| names_stage(word) || ["non", "pre"].contains(word))
+        && !added.iter().any(|word| names_deployment_stage(word) || ["non", "pre"].contains(word))
 }
 
-pub(crate) fn is_shared(path: &str) -> bool {
-    has_word(path, &COMMON_FILE_WORDS)
+pub(crate) fn is_named_as_common_values(path: &str) -> bool {
+    path_contains_any_word(path, &COMMON_FILE_WORDS)
 }
 
-pub(crate) fn split_words(path: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn split_path_into_words(path: &str) -> impl Iterator<Item = &str> {
     path.split(['-', '_', '.', '/']).filter(|word| !word.is_empty())
 }
 
-fn has_word(path: &str, words: &[&str]) -> bool {
-    split_words(path).any(|word| words.contains(&word))
+fn path_contains_any_word(path: &str, words: &[&str]) -> bool {
+    split_path_into_words(path).any(|word| words.contains(&word))
 }
 
-pub(crate) fn is_sample(path: &str) -> bool {
-    has_word(path, &NON_ENVIRONMENT_WORDS) || has_word(path, &SAMPLE_WORDS)
+pub(crate) fn is_example_test_or_secret_path(path: &str) -> bool {
+    path_contains_any_word(path, &NON_ENVIRONMENT_WORDS) || path_contains_any_word(path, &SAMPLE_WORDS)
 }
 
 /// Returns true if a path contains the name of a deployment stage, such as `prod`, `staging2` or `euprod`.
-pub(crate) fn names_stage(path: &str) -> bool {
-    let mut words = split_words(path).map(|word| word.trim_end_matches(char::is_numeric));
+pub(crate) fn names_deployment_stage(path: &str) -> bool {
+    let mut words = split_path_into_words(path).map(|word| word.trim_end_matches(char::is_numeric));
     words.any(|word| STAGES.contains(&word) || PRODUCTION.contains(&word) || word.ends_with("prod"))
 }
 
 /// Returns true for a word that the values files of any application may have in their paths.
-pub(crate) fn is_usual_word(word: &str) -> bool {
-    names_stage(word)
+pub(crate) fn is_generic_path_word(word: &str) -> bool {
+    names_deployment_stage(word)
         || word.chars().all(char::is_numeric)
         || [GENERIC_WORDS.as_slice(), &COMMON_FILE_WORDS, &AMBIGUOUS_ENVIRONMENT_WORDS]
             .iter()
@@ -258,19 +272,20 @@ pub(crate) fn is_usual_word(word: &str) -> bool {
 
 /// Returns true if the chart seems to be deployed only with these values files, and never with its default values
 /// alone.
-fn replace_defaults(chart: &Chart, files: &[(String, Named)]) -> bool {
-    files.iter().any(|(path, _)| has_word(path, &PRODUCTION)) || fill_blank(chart, files)
+fn environments_replace_defaults(chart: &LocalChart, files: &[(String, ReadablePath)]) -> bool {
+    files.iter().any(|(path, _)| path_contains_any_word(path, &PRODUCTION))
+        || all_files_set_a_blank_default(chart, files)
 }
 
 /// Returns true if all `files` set a top-level value that the chart's defaults leave blank, such as the name of the
 /// environment.
-fn fill_blank(chart: &Chart, files: &[(String, Named)]) -> bool {
-    let defaults = read_defaults(chart);
-    let layers: Vec<Layer> = files.iter().flat_map(|(_, file)| Layer::of_file(file)).collect();
+fn all_files_set_a_blank_default(chart: &LocalChart, files: &[(String, ReadablePath)]) -> bool {
+    let defaults = read_default_values(chart);
+    let layers: Vec<YamlLayer> = files.iter().flat_map(|(_, file)| YamlLayer::read_documents(file)).collect();
     let mut fields = defaults.iter().filter_map(|layer| layer.value.as_object()).flatten();
     !layers.is_empty()
         && fields.any(|(key, value)| {
-            (value.is_null() || value == "") && layers.iter().all(|layer| !layer.text(key).is_empty())
+            (value.is_null() || value == "") && layers.iter().all(|layer| !layer.scalar_text_at(key).is_empty())
         })
 }
 
@@ -280,19 +295,19 @@ mod tests {
 
     #[test]
     fn regional_file_extends_only_the_file_of_its_own_stage() {
-        assert!(is_stage_of("values-prod.yaml", "values-prod-eu.yaml"));
+        assert!(is_stage_values_file_for("values-prod.yaml", "values-prod-eu.yaml"));
         for other in ["values-prod.yaml", "values-dev-eu.yaml", "values-pre-prod.yaml", "envs/prod/values.yaml"] {
-            assert!(!is_stage_of("values-prod.yaml", other), "{other}");
+            assert!(!is_stage_values_file_for("values-prod.yaml", other), "{other}");
         }
     }
 
     #[test]
     fn common_file_applies_only_to_environments_that_match_its_name() {
-        assert!(is_shared_by("values-common.yaml", "envs/oslo.yaml"));
-        assert!(is_shared_by("./../redis.yaml", "./../redis-prod.yaml"));
-        assert!(is_shared_by("values-prod-common.yaml", "values-prod-eu.yaml"));
-        assert!(!is_shared_by("values-prod-common.yaml", "values-dev.yaml"));
-        assert!(!is_shared_by("./../cache.yaml", "./../queue-prod.yaml"));
-        assert!(!is_shared_by("values-prod.yaml", "values-prod.yaml"));
+        assert!(is_common_values_file_for("values-common.yaml", "envs/oslo.yaml"));
+        assert!(is_common_values_file_for("./../redis.yaml", "./../redis-prod.yaml"));
+        assert!(is_common_values_file_for("values-prod-common.yaml", "values-prod-eu.yaml"));
+        assert!(!is_common_values_file_for("values-prod-common.yaml", "values-dev.yaml"));
+        assert!(!is_common_values_file_for("./../cache.yaml", "./../queue-prod.yaml"));
+        assert!(!is_common_values_file_for("values-prod.yaml", "values-prod.yaml"));
     }
 }

@@ -2,26 +2,31 @@
 //! same renderings.
 
 use super::environment::ChartKind;
-use super::job::CHART_TITLE;
+use super::job::STANDALONE_CHART_TITLE;
 use crate::manifests::chart_entry::ChartEntry;
 use crate::manifests::render::project::Project;
-use crate::manifests::render::sources::paths::Named;
+use crate::manifests::render::sources::paths::ReadablePath;
 
 impl Project {
     /// Lists a `[[chart]]` entry for every environment of each chart that runs Redis in at least one guessed
     /// environment.
-    pub(crate) fn list_guessed_entries(&self) -> Vec<ChartEntry> {
+    pub(crate) fn list_chart_settings_for_guessed_environments(&self) -> Vec<ChartEntry> {
         let mut charts = Vec::new();
         for set in &self.renderings {
             let Some(guess) = set.origin().and_then(|origin| origin.environment.as_ref()) else { continue };
-            if guess.kind != ChartKind::Installer && !set.workloads().is_empty() {
-                charts.push(&guess.chart.real);
+            if guess.kind != ChartKind::AppOfApps && !set.redis_workloads().is_empty() {
+                charts.push(&guess.chart.canonical);
             }
         }
         let mut entries = Vec::new();
-        for release in self.releases.list().iter().filter(|release| release.title == CHART_TITLE) {
-            if let Some(chart) = release.invocation.local_chart().filter(|chart| charts.contains(&&chart.folder.real)) {
-                entries.push(ChartEntry::new(&chart.folder.label(), release.invocation.list_files().map(Named::label)));
+        for release in self.releases.list().iter().filter(|release| release.title == STANDALONE_CHART_TITLE) {
+            if let Some(chart) =
+                release.invocation.local_chart().filter(|chart| charts.contains(&&chart.folder.canonical))
+            {
+                entries.push(ChartEntry::new(
+                    &chart.folder.display_name(),
+                    release.invocation.list_values_files().map(ReadablePath::display_name),
+                ));
             }
         }
         entries

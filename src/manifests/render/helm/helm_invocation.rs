@@ -9,17 +9,17 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::capabilities::Capabilities;
-use super::chart::{Chart, ChartSource};
-use super::missing_values::MissingValues;
-use crate::manifests::render::caveats::Caveats;
-use crate::manifests::render::obstacle::{CHART_REFUSES, Obstacle};
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::tools::command::{Access, Build, Tools};
-use crate::manifests::render::tools::helm_guard::name_values;
-use crate::manifests::render::tools::vetted_copy::Copier;
-use crate::manifests::render::trace::layer::{Layer, scalar};
-use crate::manifests::render::trace::origin::Origin;
+use super::chart::{ChartSource, LocalChart};
+use super::missing_values::MissingValueWorkarounds;
+use crate::manifests::render::caveats::RenderCaveats;
+use crate::manifests::render::obstacle::{HELM_EXECUTION_ERROR_PREFIX, RenderError};
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::tools::command::{KustomizeBuild, NetworkAccess, RenderTools};
+use crate::manifests::render::tools::helm_guard::format_values_option;
+use crate::manifests::render::tools::vetted_copy::RenderInputCopier;
+use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
+use crate::manifests::render::trace::origin::RenderingOrigin;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
@@ -28,15 +28,15 @@ pub(crate) const MAX_RELEASE_NAME: usize = 53;
 
 /// One source of Helm values: a file, inline YAML or a `--set` assignment.
 #[derive(Clone)]
-pub(crate) enum Values {
-    File(Named),
+pub(crate) enum ValuesArgument {
+    File(ReadablePath),
     /// The path of a values file relative to the chart, and a flag that is true if the file is optional.
     InChart(String, bool),
     /// Values written inside an object, as a map or as a string of YAML.
-    Inline(Layer),
+    Inline(YamlLayer),
     /// A `key=value` assignment, a flag that selects `--set-string` instead of `--set`, and the YAML that the value
     /// comes from.
-    Set(String, bool, Layer),
+    Set(String, bool, YamlLayer),
 }
 
 #[derive(Clone)]
@@ -45,11 +45,11 @@ pub(crate) struct HelmInvocation {
     pub(crate) release: String,
     pub(crate) namespace: String,
     /// The sources of the Helm values. A later source overrides an earlier source.
-    pub(crate) values: Vec<Values>,
+    pub(crate) values: Vec<ValuesArgument>,
     /// Flux's post-renderers. Each entry contains the `patches` and `images` of a kustomization.
-    pub(crate) post_renderers: Vec<Layer>,
+    pub(crate) post_renderers: Vec<YamlLayer>,
     /// The labels and annotations that Flux adds to every rendered object.
-    pub(crate) common_metadata: Option<Layer>,
+    pub(crate) common_metadata: Option<YamlLayer>,
     /// True if the values files replace the chart's `values.yaml`, as Flux's `valuesFiles` do.
     pub(crate) replaces_defaults: bool,
     pub(crate) capabilities: Capabilities,
@@ -57,16 +57,16 @@ pub(crate) struct HelmInvocation {
     pub(crate) placeholders: BTreeMap<String, String>,
     /// The location for findings that can't be traced to a more precise line; `None` to use the location of the
     /// release.
-    pub(crate) anchor: Option<Location>,
+    pub(crate) fallback_location: Option<Location>,
     /// The Argo CD Application that installs the release. For an ApplicationSet, this is its template with the
     /// parameters substituted.
     pub(crate) application: Option<Arc<Value>>,
     /// The notes and assumptions about the rendering that are known before Helm runs.
-    pub(crate) caveats: Caveats,
+    pub(crate) caveats: RenderCaveats,
     /// Edited file contents that replace the chart's files on disk, by canonical path.
-    pub(crate) edited: BTreeMap<PathBuf, Arc<str>>,
+    pub(crate) edited_files: BTreeMap<PathBuf, Arc<str>>,
     /// True if the chart is rendered as far as possible when values that the user's CI pipeline passes are missing.
-    pub(crate) may_lack_values: bool,
+    pub(crate) tolerates_missing_values: bool,
 }
 
 impl HelmInvocation {
@@ -74,7 +74,7 @@ impl HelmInvocation {
         let namespace = if namespace.is_empty() { "default" } else { namespace }.to_owned();
         Self {
             chart,
-            release: to_release_name(release),
+            release: to_valid_release_name(release),
             namespace,
             values: Vec::new(),
             post_renderers: Vec::new(),
@@ -82,119 +82,127 @@ impl HelmInvocation {
             replaces_defaults: false,
             capabilities: Capabilities::default(),
             placeholders: BTreeMap::new(),
-            anchor: None,
+            fallback_location: None,
             application: None,
-            caveats: Caveats::default(),
-            edited: BTreeMap::new(),
-            may_lack_values: false,
+            caveats: RenderCaveats::default(),
+            edited_files: BTreeMap::new(),
+            tolerates_missing_values: false,
         }
     }
 
-    pub(crate) fn local_chart(&self) -> Option<&Chart> {
-        self.chart.local()
+    pub(crate) fn local_chart(&self) -> Option<&LocalChart> {
+        self.chart.as_local()
     }
 
     /// Estimates from the user's own chart and values files how likely the rendering is to contain Redis.
-    pub(crate) fn sign(&self) -> Sign {
-        let mut evidence = self.local_chart().map(Chart::sign).unwrap_or_default();
-        for layer in self.list_layers() {
-            evidence = evidence.max(Sign::of_values(&layer.value));
+    pub(crate) fn estimate_redis_evidence(&self) -> RedisLikelihood {
+        let mut evidence = self.local_chart().map(LocalChart::redis_evidence).unwrap_or_default();
+        for layer in self.read_values_layers() {
+            evidence = evidence.max(RedisLikelihood::from_chart_values(&layer.value));
             // A general-purpose chart may accept its image under any key, so the whole text of the values is searched.
-            evidence = evidence.max(match Sign::from_text(&layer.value.to_string()) {
-                text_evidence if self.local_chart().is_some() => text_evidence.min(Sign::Mention),
-                Sign::Server => Sign::Faint,
-                _ => Sign::Absent,
+            evidence = evidence.max(match RedisLikelihood::from_text(&layer.value.to_string()) {
+                text_evidence if self.local_chart().is_some() => text_evidence.min(RedisLikelihood::Mention),
+                RedisLikelihood::Server => RedisLikelihood::Faint,
+                _ => RedisLikelihood::Absent,
             });
         }
         evidence
     }
 
     /// Reads the user's Helm values as one YAML map for each source.
-    pub(crate) fn list_layers(&self) -> Vec<Layer> {
+    pub(crate) fn read_values_layers(&self) -> Vec<YamlLayer> {
         let mut layers = Vec::new();
         for values in &self.values {
             layers.extend(match values {
-                Values::File(file) => Layer::of_file(file),
-                Values::Inline(layer) => [layer.embedded(), vec![layer.clone()]].concat(),
-                Values::Set(_, _, layer) => {
+                ValuesArgument::File(file) => YamlLayer::read_documents(file),
+                ValuesArgument::Inline(layer) => [layer.parse_embedded_yaml(), vec![layer.clone()]].concat(),
+                ValuesArgument::Set(_, _, layer) => {
                     let nested =
                         layer.target.iter().rev().fold((*layer.value).clone(), |value, key| json!({key: value}));
                     vec![layer.with_value(nested)]
                 }
-                Values::InChart(path, _) => read_in_chart(self.local_chart().map(|chart| &chart.folder), path),
+                ValuesArgument::InChart(path, _) => {
+                    read_values_file_in_chart(self.local_chart().map(|chart| &chart.folder), path)
+                }
             });
         }
         layers
     }
 
     /// Returns all the user's Helm values and post-renderers as one string, for text searches.
-    pub(crate) fn read_values(&self) -> String {
+    pub(crate) fn read_values_as_text(&self) -> String {
         let mut texts = Vec::new();
         for values in &self.values {
             texts.extend(match values {
-                Values::File(file) => file.read(),
-                Values::InChart(path, _) => self.local_chart().and_then(|chart| chart.folder.join_inside(path)?.read()),
-                Values::Inline(layer) => Some(layer.value.to_string()),
-                Values::Set(assignment, ..) => Some(assignment.clone()),
+                ValuesArgument::File(file) => file.read_text(),
+                ValuesArgument::InChart(path, _) => {
+                    self.local_chart().and_then(|chart| chart.folder.join_without_leaving_folder(path)?.read_text())
+                }
+                ValuesArgument::Inline(layer) => Some(layer.value.to_string()),
+                ValuesArgument::Set(assignment, ..) => Some(assignment.clone()),
             });
         }
         texts.extend(self.post_renderers.iter().map(|renderer| renderer.value.to_string()));
         texts.join("\n")
     }
 
-    pub(crate) fn list_files(&self) -> impl Iterator<Item = &Named> {
-        self.values.iter().filter_map(|values| if let Values::File(file) = values { Some(file) } else { None })
+    pub(crate) fn list_values_files(&self) -> impl Iterator<Item = &ReadablePath> {
+        self.values.iter().filter_map(|values| if let ValuesArgument::File(file) = values { Some(file) } else { None })
     }
 
     /// Lists the user's files and folders that the rendering depends on.
-    pub(crate) fn inputs(&self) -> Vec<PathBuf> {
+    pub(crate) fn list_input_paths(&self) -> Vec<PathBuf> {
         let mut inputs = Vec::new();
         if let Some(chart) = self.local_chart() {
-            inputs.push(chart.folder.real.clone());
-            inputs.extend(chart.local_dependencies().into_iter().map(|folder| folder.real));
+            inputs.push(chart.folder.canonical.clone());
+            inputs.extend(chart.list_local_dependency_folders().into_iter().map(|folder| folder.canonical));
         }
         for values in &self.values {
             match values {
-                Values::File(file) => inputs.push(file.real.clone()),
-                Values::Inline(layer) => {
-                    inputs.extend(layer.locate(&[], None).and_then(|location| fs::canonicalize(&*location.file).ok()));
+                ValuesArgument::File(file) => inputs.push(file.canonical.clone()),
+                ValuesArgument::Inline(layer) => {
+                    inputs.extend(
+                        layer.locate_value(&[], None).and_then(|location| fs::canonicalize(&*location.file).ok()),
+                    );
                 }
-                Values::InChart(..) | Values::Set(..) => {}
+                ValuesArgument::InChart(..) | ValuesArgument::Set(..) => {}
             }
         }
         inputs
     }
 
     /// Returns a key that is equal for two invocations only if both produce the same rendering.
-    pub(crate) fn identify(&self) -> String {
-        self.identify_below(Path::new(""))
+    pub(crate) fn cache_key(&self) -> String {
+        self.cache_key_relative_to(Path::new(""))
     }
 
     /// Returns the cache key with paths relative to `checkout_root`, so that invocations from two checkouts can be
     /// compared.
-    pub(crate) fn identify_below(&self, checkout_root: &Path) -> String {
-        let name = |file: &Named| file.real.strip_prefix(checkout_root).unwrap_or(&file.real).display().to_string();
+    pub(crate) fn cache_key_relative_to(&self, checkout_root: &Path) -> String {
+        let name = |file: &ReadablePath| {
+            file.canonical.strip_prefix(checkout_root).unwrap_or(&file.canonical).display().to_string()
+        };
         let mut parts = vec![self.release.clone(), self.namespace.clone(), self.replaces_defaults.to_string()];
         parts.push(match &self.chart {
             ChartSource::Local(chart) => name(&chart.folder),
             ChartSource::Remote(chart) => format!("{chart:?}"),
         });
-        parts.extend(self.capabilities.arguments());
+        parts.extend(self.capabilities.to_helm_arguments());
         parts.extend(self.values.iter().map(|values| match values {
-            Values::File(file) => format!("file {}", name(file)),
-            Values::InChart(path, is_optional) => format!("in chart {is_optional} {path}"),
-            Values::Inline(layer) => format!("inline {}", layer.value),
-            Values::Set(assignment, is_string, _) => format!("set {is_string} {assignment}"),
+            ValuesArgument::File(file) => format!("file {}", name(file)),
+            ValuesArgument::InChart(path, is_optional) => format!("in chart {is_optional} {path}"),
+            ValuesArgument::Inline(layer) => format!("inline {}", layer.value),
+            ValuesArgument::Set(assignment, is_string, _) => format!("set {is_string} {assignment}"),
         }));
         parts.extend(self.post_renderers.iter().map(|renderer| renderer.value.to_string()));
         Value::from(parts).to_string()
     }
 
     /// Lists the reasons why `rendering` may differ from the objects that are deployed in the cluster.
-    pub(crate) fn list_caveats(&self, tools: &Tools, rendering: &str) -> Caveats {
+    pub(crate) fn list_rendering_caveats(&self, tools: &RenderTools, rendering: &str) -> RenderCaveats {
         let mut caveats = self.caveats.clone();
-        caveats.stand_ins.extend(self.chart.list_assumptions(tools));
-        MissingValues::read(rendering).unwrap_or_default().add_to(&mut caveats);
+        caveats.substitute_chart_assumptions.extend(self.chart.list_stand_in_assumptions(tools));
+        MissingValueWorkarounds::parse_from_rendering(rendering).unwrap_or_default().add_to_caveats(&mut caveats);
         // A placeholder that is absent from the output may still have been used in a condition or a calculation.
         // Passwords are exempt, because charts only encode them.
         let is_secret = |name: &str| ["PASS", "SECRET", "TOKEN"].iter().any(|keyword| name.contains(keyword));
@@ -207,49 +215,60 @@ impl HelmInvocation {
     }
 
     /// Renders the chart. Dependencies that would need a download are omitted, and comments in the output name them.
-    pub(crate) fn render(&self, tools: &Tools) -> Result<String, Obstacle> {
-        let temporary = tools.new_folder()?;
+    pub(crate) fn run_helm_template(&self, tools: &RenderTools) -> Result<String, RenderError> {
+        let temporary = tools.create_temp_folder()?;
         let (scratch, copy) = (temporary.path(), temporary.path().join("chart"));
-        let mut copier = Copier::default();
-        copier.edited.clone_from(&self.edited);
+        let mut copier = RenderInputCopier::default();
+        copier.edited.clone_from(&self.edited_files);
         // Dependencies can't be omitted with post-renderers, because Kustomize drops the comments that name them.
         copier.may_leave_out = self.post_renderers.is_empty();
         // Schemas are kept if there are post-renderers, because a post-renderer may patch a schema.
         copier.drops_schemas = self.post_renderers.is_empty();
-        self.chart.copy(tools, &mut copier, &copy)?;
-        let folder = self.chart.folder(tools)?;
+        self.chart.copy_with_dependencies(tools, &mut copier, &copy)?;
+        let folder = self.chart.fetch_folder(tools)?;
         let mut arguments: Vec<OsString> = vec![format!("--namespace={}", self.namespace).into()];
-        arguments.extend(self.capabilities.arguments().into_iter().map(OsString::from));
+        arguments.extend(self.capabilities.to_helm_arguments().into_iter().map(OsString::from));
         if self.replaces_defaults {
             fs::write(copy.join("values.yaml"), "")?;
         }
         for (index, values) in self.values.iter().enumerate() {
             let text = match values {
-                Values::Set(assignment, is_string, _) => {
+                ValuesArgument::Set(assignment, is_string, _) => {
                     arguments.push(format!("--set{}={assignment}", if *is_string { "-string" } else { "" }).into());
                     continue;
                 }
-                Values::Inline(layer) => layer.value.as_str().map_or_else(|| layer.value.to_string(), str::to_owned),
-                Values::File(file) => file.read().ok_or_else(|| unreadable(&file.label()))?,
-                Values::InChart(path, is_optional) => match folder.join_inside(path).and_then(|file| file.read()) {
-                    None if *is_optional => continue,
-                    text => text.ok_or_else(|| unreadable(path))?,
-                },
+                ValuesArgument::Inline(layer) => {
+                    layer.value.as_str().map_or_else(|| layer.value.to_string(), str::to_owned)
+                }
+                ValuesArgument::File(file) => {
+                    file.read_text().ok_or_else(|| unreadable_values_file_error(&file.display_name()))?
+                }
+                ValuesArgument::InChart(path, is_optional) => {
+                    match folder.join_without_leaving_folder(path).and_then(|file| file.read_text()) {
+                        None if *is_optional => continue,
+                        text => text.ok_or_else(|| unreadable_values_file_error(path))?,
+                    }
+                }
             };
             let file = scratch.join(format!("values-{index}.yaml"));
             fs::write(&file, text)?;
-            arguments.push(name_values(&file));
+            arguments.push(format_values_option(&file));
         }
         arguments.extend(["--".into(), self.release.as_str().into(), copy.clone().into()]);
-        let mut missing = MissingValues::default();
+        let mut missing = MissingValueWorkarounds::default();
         missing.lacks_dependency = !copier.left_out.is_empty();
-        let rendered = if self.may_lack_values {
-            missing.render(tools, &copy, &arguments)
+        let rendered = if self.tolerates_missing_values {
+            missing.retry_helm_with_workarounds(tools, &copy, &arguments)
         } else {
-            tools.helm_template(&arguments)
+            tools.run_helm_template(&arguments)
         };
-        let mut text = rendered
-            .map_err(|error| self.explain(tools, self.name_files(error, scratch, &folder), copier.left_out.first()))?;
+        let mut text = rendered.map_err(|error| {
+            self.attribute_error_to_stand_in(
+                tools,
+                self.replace_temporary_paths_in_error(error, scratch, &folder),
+                copier.left_out.first(),
+            )
+        })?;
         for renderer in &self.post_renderers {
             let mut kustomization = json!({"resources": ["rendered.yaml"]});
             for field in ["patches", "images"] {
@@ -257,48 +276,54 @@ impl HelmInvocation {
             }
             fs::write(scratch.join("rendered.yaml"), &text)?;
             fs::write(scratch.join("kustomization.yaml"), kustomization.to_string())?;
-            text = tools.kustomize(&Build {
+            text = tools.run_kustomize_build(&KustomizeBuild {
                 folder: scratch,
-                access: Access::Offline,
+                access: NetworkAccess::Offline,
                 uses_helm: false,
                 may_leave_folder: false,
             })?;
         }
-        Ok(text + missing.to_comment().as_str())
+        Ok(text + missing.to_trailing_comment().as_str())
     }
 
     /// Parses the output of Helm into a set of manifests, and adds Flux's common labels and annotations.
-    pub(crate) fn read(&self, rendering: &str, origin: Origin) -> ManifestSet {
-        let mut set = ManifestSet::of_rendering(rendering, origin, Some(&self.namespace));
+    pub(crate) fn parse_rendering(&self, rendering: &str, origin: RenderingOrigin) -> ManifestSet {
+        let mut set = ManifestSet::from_rendered_output(rendering, origin, Some(&self.namespace));
         let Some(common) = &self.common_metadata else { return set };
         let mut metadata = common.value.as_object().cloned().unwrap_or_default();
         metadata.retain(|key, value| (key == "labels" || key == "annotations") && value.is_object());
         let patch = json!({"metadata": metadata});
-        let documents = set.candidates().chain(set.documents_of_kind("Service"));
-        let objects: Vec<_> =
-            documents.filter_map(|document| Some((set.id_of(document)?, Value::clone(document.value())))).collect();
+        let documents = set.redis_candidate_documents().chain(set.documents_of_kind("Service"));
+        let objects: Vec<_> = documents
+            .filter_map(|document| Some((set.id_of(document)?, Value::clone(document.load_object()))))
+            .collect();
         for (id, mut object) in objects {
             json_patch::merge(&mut object, &patch);
-            set.replace(id, Arc::new(object));
+            set.replace_object(id, Arc::new(object));
         }
         set
     }
 
     /// Attributes a Helm error to an omitted dependency, a substituted chart or a placeholder value, if the rendering
     /// used one of these.
-    fn explain(&self, tools: &Tools, render_error: Obstacle, omitted_dependency: Option<&Obstacle>) -> Obstacle {
-        let Obstacle::Failed(error) = &render_error else { return render_error };
+    fn attribute_error_to_stand_in(
+        &self,
+        tools: &RenderTools,
+        render_error: RenderError,
+        omitted_dependency: Option<&RenderError>,
+    ) -> RenderError {
+        let RenderError::Failed(error) = &render_error else { return render_error };
         if let Some(omitted_dependency) = omitted_dependency
-            && !error.contains(CHART_REFUSES)
+            && !error.contains(HELM_EXECUTION_ERROR_PREFIX)
             && !error.contains("kubeVersion")
         {
             return omitted_dependency.clone();
         }
-        if let Some(assumption) = self.chart.list_assumptions(tools).first() {
-            return Obstacle::Download(format!("assuming {assumption} failed ({error}), so that chart"));
+        if let Some(assumption) = self.chart.list_stand_in_assumptions(tools).first() {
+            return RenderError::NeedsDownload(format!("assuming {assumption} failed ({error}), so that chart"));
         }
         if !self.placeholders.is_empty() {
-            return Obstacle::Unsupported(format!(
+            return RenderError::Unsupported(format!(
                 "its template is filled in by Argo CD, and placeholders fail: {error}"
             ));
         }
@@ -306,40 +331,56 @@ impl HelmInvocation {
     }
 
     /// Replaces the paths of temporary copies in an error with the names of the user's files.
-    fn name_files(&self, mut error: Obstacle, temporary_folder: &Path, chart_folder: &Named) -> Obstacle {
+    fn replace_temporary_paths_in_error(
+        &self,
+        mut error: RenderError,
+        temporary_folder: &Path,
+        chart_folder: &ReadablePath,
+    ) -> RenderError {
         for (index, values) in self.values.iter().enumerate() {
             let name = match values {
-                Values::File(file) => file.label().to_string(),
-                Values::InChart(path, _) => path.clone(),
-                Values::Inline(_) | Values::Set(..) => "the inline values".to_owned(),
+                ValuesArgument::File(file) => file.display_name().to_string(),
+                ValuesArgument::InChart(path, _) => path.clone(),
+                ValuesArgument::Inline(_) | ValuesArgument::Set(..) => "the inline values".to_owned(),
             };
-            error = error.rename(&temporary_folder.join(format!("values-{index}.yaml")), &name);
+            error = error.replace_temporary_path(&temporary_folder.join(format!("values-{index}.yaml")), &name);
         }
-        error.rename(&temporary_folder.join("chart"), &chart_folder.label())
+        error.replace_temporary_path(&temporary_folder.join("chart"), &chart_folder.display_name())
     }
 
     /// Reads the chart's files and values into an `Origin`, which traces findings in the rendering back to the user's
     /// files.
-    pub(crate) fn origin(&self, release_location: Location) -> Origin {
+    pub(crate) fn build_rendering_origin(&self, release_location: Location) -> RenderingOrigin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
-        let mut origin =
-            Origin { chart, has_one_chart: true, ..Origin::new(self.anchor.clone().unwrap_or(release_location)) };
-        for dependency in self.local_chart().into_iter().flat_map(Chart::local_dependencies).map(Chart::read) {
+        let mut origin = RenderingOrigin {
+            chart,
+            has_one_chart: true,
+            ..RenderingOrigin::new(self.fallback_location.clone().unwrap_or(release_location))
+        };
+        for dependency in self
+            .local_chart()
+            .into_iter()
+            .flat_map(LocalChart::list_local_dependency_folders)
+            .map(LocalChart::from_folder)
+        {
             origin.dependencies.insert(dependency.name, dependency.folder);
         }
         let mut files = Vec::new();
         for values in self.values.iter().rev() {
             match values {
                 // `--set` overrides every file.
-                Values::Set(_, _, layer) => origin.values.push(layer.clone()),
-                Values::Inline(layer) if layer.value.is_string() => files.extend(layer.embedded()),
-                Values::Inline(layer) => files.push(layer.clone()),
-                Values::File(file) => files.extend(Layer::of_file(file)),
-                Values::InChart(path, _) => files.extend(read_in_chart(origin.chart.as_ref(), path)),
+                ValuesArgument::Set(_, _, layer) => origin.values.push(layer.clone()),
+                ValuesArgument::Inline(layer) if layer.value.is_string() => files.extend(layer.parse_embedded_yaml()),
+                ValuesArgument::Inline(layer) => files.push(layer.clone()),
+                ValuesArgument::File(file) => files.extend(YamlLayer::read_documents(file)),
+                ValuesArgument::InChart(path, _) => {
+                    files.extend(read_values_file_in_chart(origin.chart.as_ref(), path))
+                }
             }
         }
-        let defaults = read_in_chart(origin.chart.as_ref().filter(|_| !self.replaces_defaults), "values.yaml");
-        origin.defaults = defaults.len();
+        let defaults =
+            read_values_file_in_chart(origin.chart.as_ref().filter(|_| !self.replaces_defaults), "values.yaml");
+        origin.default_layer_count = defaults.len();
         self.chart.name().clone_into(&mut origin.chart_name);
         files.extend(defaults);
         origin.values.extend(files);
@@ -347,33 +388,40 @@ impl HelmInvocation {
     }
 }
 
-impl Values {
+impl ValuesArgument {
     /// Parses the `key=value` argument of a `--set` option on the command line.
-    pub(crate) fn of_flag(assignment: &str) -> Self {
+    pub(crate) fn from_set_flag(assignment: &str) -> Self {
         let (path, value) = assignment.split_once('=').unwrap_or((assignment, ""));
-        Self::Set(assignment.to_owned(), false, Layer::new(Value::from(value).into(), None).assigned_to(path, '.'))
+        Self::Set(
+            assignment.to_owned(),
+            false,
+            YamlLayer::new(Value::from(value).into(), None).with_target_path(path, '.'),
+        )
     }
 
     /// Returns a `--set` assignment of the scalar in `value` to `key_path`, or a `--set-string` assignment if
     /// `is_string` is true.
-    pub(crate) fn assignment(key_path: &str, value: Layer, is_string: bool) -> Self {
-        let text = scalar(&value.value).unwrap_or_default();
+    pub(crate) fn from_key_and_value(key_path: &str, value: YamlLayer, is_string: bool) -> Self {
+        let text = scalar_to_string(&value.value).unwrap_or_default();
         // Helm reads `{a,b}` as a list. Any other comma must be escaped, or it would start the next assignment.
         let text = if text.starts_with('{') && text.ends_with('}') { text } else { text.replace(',', "\\,") };
-        Self::Set(format!("{key_path}={text}"), is_string, value.assigned_to(key_path, '.'))
+        Self::Set(format!("{key_path}={text}"), is_string, value.with_target_path(key_path, '.'))
     }
 }
 
-fn read_in_chart(chart: Option<&Named>, path: &str) -> Vec<Layer> {
-    chart.and_then(|chart| chart.join_inside(path)).map(|file| Layer::of_file(&file)).unwrap_or_default()
+fn read_values_file_in_chart(chart: Option<&ReadablePath>, path: &str) -> Vec<YamlLayer> {
+    chart
+        .and_then(|chart| chart.join_without_leaving_folder(path))
+        .map(|file| YamlLayer::read_documents(&file))
+        .unwrap_or_default()
 }
 
-fn unreadable(file: &str) -> Obstacle {
-    Obstacle::Failed(format!("the values file {file} is missing, or lies outside the repository"))
+fn unreadable_values_file_error(file: &str) -> RenderError {
+    RenderError::Failed(format!("the values file {file} is missing, or lies outside the repository"))
 }
 
 /// Converts any name into a valid Helm release name.
-fn to_release_name(name: &str) -> String {
+fn to_valid_release_name(name: &str) -> String {
     let letters = name.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
     let name: String = letters.take(MAX_RELEASE_NAME).collect();
     match name.trim_matches('-') {

@@ -4,19 +4,19 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::actions::{MASK, mask_actions};
-use super::chart::{Chart, ChartSource};
-use super::helm_invocation::{HelmInvocation, Values};
-use super::job::Job;
-use crate::manifests::boundary::Boundary;
-use crate::manifests::files::{CHART, folder_of, has_ending};
+use super::actions::{ACTION_MASK, mask_go_template_actions};
+use super::chart::{ChartSource, LocalChart};
+use super::helm_invocation::{HelmInvocation, ValuesArgument};
+use super::job::HelmJob;
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::files::{CHART, has_extension, parent_folder};
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::gitops::release::Release;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::trace::layer::{Layer, scalar};
+use crate::manifests::render::gitops::release::DeclaredRelease;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
 
 /// The file extensions that a helmfile may have.
-pub(crate) const ENDINGS: [&str; 3] = ["yaml", "yml", "gotmpl"];
+pub(crate) const HELMFILE_EXTENSIONS: [&str; 3] = ["yaml", "yml", "gotmpl"];
 /// The keys of a helmfile release that affect its rendered objects and that Plimsoll supports.
 const READ_KEYS: [&str; 8] = ["chart", "inherit", "installed", "name", "namespace", "set", "values", "version"];
 /// The keys of a helmfile release that affect none of its rendered objects. Any unknown key is assumed to affect them.
@@ -49,25 +49,30 @@ const SECRET_REFERENCE_PREFIX: &str = "ref+";
 
 /// The helmfile releases that were turned into Helm jobs, each as the path of its helmfile and its JSON text.
 #[derive(Default)]
-pub(crate) struct PlainReleases(BTreeSet<(PathBuf, String)>);
+pub(crate) struct LiteralHelmfileReleases(BTreeSet<(PathBuf, String)>);
 
 struct Helmfile {
-    file: Named,
-    folder: Named,
-    documents: Vec<Layer>,
+    file: ReadablePath,
+    folder: ReadablePath,
+    documents: Vec<YamlLayer>,
 }
 
-impl PlainReleases {
+impl LiteralHelmfileReleases {
     /// Returns a Helm job for each literal release in the helmfiles among `paths`, and records those releases.
-    pub(crate) fn read<'a>(&mut self, paths: impl Iterator<Item = &'a PathBuf>, boundary: &Boundary) -> Vec<Job> {
+    pub(crate) fn read_jobs_from_helmfiles<'a>(
+        &mut self,
+        paths: impl Iterator<Item = &'a PathBuf>,
+        boundary: &PathBoundary,
+    ) -> Vec<HelmJob> {
         let mut jobs = Vec::new();
-        for path in paths.filter(|path| has_ending(path, &ENDINGS)) {
-            let Some(helmfile) = Named::new(path, boundary).and_then(|file| Helmfile::open(file, boundary)) else {
+        for path in paths.filter(|path| has_extension(path, &HELMFILE_EXTENSIONS)) {
+            let Some(helmfile) = ReadablePath::new(path, boundary).and_then(|file| Helmfile::from_file(file, boundary))
+            else {
                 continue;
             };
-            for release_entry in helmfile.documents.iter().flat_map(|document| document.items("releases")) {
-                if let Some(job) = helmfile.read_release(&release_entry) {
-                    self.0.insert((helmfile.file.real.clone(), release_entry.value.to_string()));
+            for release_entry in helmfile.documents.iter().flat_map(|document| document.list_items_at("releases")) {
+                if let Some(job) = helmfile.build_job_for_release(&release_entry) {
+                    self.0.insert((helmfile.file.canonical.clone(), release_entry.value.to_string()));
                     jobs.push(job);
                 }
             }
@@ -75,143 +80,156 @@ impl PlainReleases {
         jobs
     }
 
-    pub(crate) fn has(&self, helmfile: &Named, release: &Layer) -> bool {
-        self.0.contains(&(helmfile.real.clone(), release.value.to_string()))
+    pub(crate) fn contains_release(&self, helmfile: &ReadablePath, release: &YamlLayer) -> bool {
+        self.0.contains(&(helmfile.canonical.clone(), release.value.to_string()))
     }
 }
 
 impl Helmfile {
     /// Returns `None` if the file is no helmfile, or if templating or `helmDefaults` may add inputs to all of its
     /// releases.
-    fn open(file: Named, boundary: &Boundary) -> Option<Self> {
-        let text = file.read().filter(|text| has_releases(text) && !prints_lines(text))?;
-        let documents = Layer::of_text(&mask_actions(&text), file.label());
+    fn from_file(file: ReadablePath, boundary: &PathBoundary) -> Option<Self> {
+        let text = file.read_text().filter(|text| has_releases_key(text) && !template_may_add_or_hide_lines(text))?;
+        let documents = YamlLayer::parse_documents(&mask_go_template_actions(&text), file.display_name());
         let adds_inputs = documents.iter().any(|document| {
-            document.below("helmDefaults/postRenderer").is_some()
-                || document.items("helmDefaults/args").iter().any(gives_values)
+            document.subtree_at_path("helmDefaults/postRenderer").is_some()
+                || document.list_items_at("helmDefaults/args").iter().any(is_values_or_post_renderer_argument)
         });
-        let folder = Named::new(&folder_of(&file.name), boundary)?;
+        let folder = ReadablePath::new(&parent_folder(&file.display_path), boundary)?;
         if adds_inputs { None } else { Some(Self { file, folder, documents }) }
     }
 
     /// Returns the Helm job for a helmfile release; `None` unless the release is installed and the helmfile states all
     /// inputs of Helm literally.
-    fn read_release(&self, release_entry: &Layer) -> Option<Job> {
-        let parts = list_parts(release_entry, &self.documents);
-        let is_whole = parts.len() == release_entry.items("inherit").len() + 1 && parts.iter().all(is_plain);
-        let (name, address) = (find_text(&parts, "name"), find_text(&parts, "chart"));
-        if !is_whole || name.is_empty() || !matches!(find_text(&parts, "installed").as_str(), "" | "true") {
+    fn build_job_for_release(&self, release_entry: &YamlLayer) -> Option<HelmJob> {
+        let parts = list_release_and_inherited_templates(release_entry, &self.documents);
+        let is_whole = parts.len() == release_entry.list_items_at("inherit").len() + 1
+            && parts.iter().all(has_only_known_literal_fields);
+        let (name, address) = (find_first_nonempty_field(&parts, "name"), find_first_nonempty_field(&parts, "chart"));
+        if !is_whole
+            || name.is_empty()
+            || !matches!(find_first_nonempty_field(&parts, "installed").as_str(), "" | "true")
+        {
             return None;
         }
         // A top-level `namespace` in the helmfile overrides the namespaces of its releases.
-        let namespace = [find_text(&self.documents, "namespace"), find_text(&parts, "namespace")]
-            .into_iter()
-            .find(|namespace| !namespace.is_empty())
-            .unwrap_or_default();
-        if namespace.contains(MASK) {
+        let namespace =
+            [find_first_nonempty_field(&self.documents, "namespace"), find_first_nonempty_field(&parts, "namespace")]
+                .into_iter()
+                .find(|namespace| !namespace.is_empty())
+                .unwrap_or_default();
+        if namespace.contains(ACTION_MASK) {
             return None;
         }
-        let chart = self.find_chart(&address, find_text(&parts, "version"))?;
+        let chart = self.resolve_chart_address(&address, find_first_nonempty_field(&parts, "version"))?;
         let mut invocation = HelmInvocation::new(chart, &name, &namespace);
-        for values in list_items(&parts, "values")? {
-            invocation.values.push(self.read_values(values)?);
+        for values in find_list_defined_at_most_once(&parts, "values")? {
+            invocation.values.push(self.read_values_entry(values)?);
         }
-        for set in list_items(&parts, "set")? {
-            let value = set.below("value").filter(|value| scalar(&value.value).is_some())?;
-            invocation.values.push(Values::assignment(&set.text("name"), value, false));
+        for set in find_list_defined_at_most_once(&parts, "set")? {
+            let value = set.subtree_at_path("value").filter(|value| scalar_to_string(&value.value).is_some())?;
+            invocation.values.push(ValuesArgument::from_key_and_value(&set.scalar_text_at("name"), value, false));
         }
-        let mut release = Release::new(&address, &[], Ok(invocation));
+        let mut release = DeclaredRelease::new(&address, &[], Ok(invocation));
         release.installer = Some(release_entry.clone());
-        let location = release_entry.locate(&[], None).unwrap_or_else(|| self.file.start());
-        Some(Job::new(format!("the helmfile release {name}"), location, release, None))
+        let location = release_entry.locate_value(&[], None).unwrap_or_else(|| self.file.first_line_location());
+        Some(HelmJob::new(format!("the helmfile release {name}"), location, release, None))
     }
 
-    fn find_chart(&self, address: &str, version: String) -> Option<ChartSource> {
+    fn resolve_chart_address(&self, address: &str, version: String) -> Option<ChartSource> {
         if address.starts_with("oci://") {
             let repository = address.to_owned();
             return Some(ChartSource::Remote(RemoteChart { repository, version, ..RemoteChart::default() }));
         }
         let (alias, name) = address.split_once('/').unwrap_or_default();
-        let mut repositories = self.documents.iter().flat_map(|document| document.items("repositories"));
-        let repository = repositories.find(|repository| repository.text("name") == alias);
+        let mut repositories = self.documents.iter().flat_map(|document| document.list_items_at("repositories"));
+        let repository = repositories.find(|repository| repository.scalar_text_at("name") == alias);
         if repository.is_none()
-            && let Some(folder) = self.folder.join(address)
+            && let Some(folder) = self.folder.join_existing(address)
         {
             // helmfile turns a folder of plain manifests into a chart by itself, so only a folder with `Chart.yaml` is
             // accepted.
-            return folder.join(CHART).is_some().then(|| ChartSource::Local(Chart::read(folder)));
+            return folder.join_existing(CHART).is_some().then(|| ChartSource::Local(LocalChart::from_folder(folder)));
         }
         if name.is_empty() || alias.is_empty() || alias.contains(['.', ':']) {
             return None;
         }
         let name = name.to_owned();
-        Some(ChartSource::Remote(match repository.filter(|repository| !repository.text("url").contains(MASK)) {
-            Some(repository) => {
-                let is_plain_http = repository.text("plainHttp") == "true";
-                RemoteChart { repository: repository.text("url"), name, version, is_plain_http }
-            }
-            None => RemoteChart::of_unread_source(&format!("the repository {alias}"), name, version),
-        }))
+        Some(ChartSource::Remote(
+            match repository.filter(|repository| !repository.scalar_text_at("url").contains(ACTION_MASK)) {
+                Some(repository) => {
+                    let is_plain_http = repository.scalar_text_at("plainHttp") == "true";
+                    RemoteChart { repository: repository.scalar_text_at("url"), name, version, is_plain_http }
+                }
+                None => RemoteChart::with_missing_source_object(&format!("the repository {alias}"), name, version),
+            },
+        ))
     }
 
     /// Reads one entry of a helmfile release's `values`; `None` if it names a missing file, a glob pattern or a
     /// template.
-    fn read_values(&self, entry: Layer) -> Option<Values> {
-        let Some(path) = entry.value.as_str() else { return Some(Values::Inline(entry)) };
-        let file = self.folder.join(path)?;
-        let text = file.read()?;
-        let is_template = has_ending(&file.name, &["gotmpl"]) && text.contains("{{");
-        (!is_template && !text.contains(SECRET_REFERENCE_PREFIX)).then_some(Values::File(file))
+    fn read_values_entry(&self, entry: YamlLayer) -> Option<ValuesArgument> {
+        let Some(path) = entry.value.as_str() else { return Some(ValuesArgument::Inline(entry)) };
+        let file = self.folder.join_existing(path)?;
+        let text = file.read_text()?;
+        let is_template = has_extension(&file.display_path, &["gotmpl"]) && text.contains("{{");
+        (!is_template && !text.contains(SECRET_REFERENCE_PREFIX)).then_some(ValuesArgument::File(file))
     }
 }
 
-pub(crate) fn has_releases(text: &str) -> bool {
+pub(crate) fn has_releases_key(text: &str) -> bool {
     text.lines().any(|line| line.starts_with("releases:"))
 }
 
 /// Returns true if a Go template action may add or hide whole lines, which can't be seen after the actions are masked.
-pub(crate) fn prints_lines(text: &str) -> bool {
+pub(crate) fn template_may_add_or_hide_lines(text: &str) -> bool {
     text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with("{{") || line.contains("toYaml"))
 }
 
 /// Lists a helmfile release, followed by the release templates that it inherits from.
-pub(crate) fn list_parts(release: &Layer, documents: &[Layer]) -> Vec<Layer> {
+pub(crate) fn list_release_and_inherited_templates(release: &YamlLayer, documents: &[YamlLayer]) -> Vec<YamlLayer> {
     let mut parts = vec![release.clone()];
-    for inherited in release.items("inherit") {
-        let keys = ["templates".to_owned(), inherited.text("template")];
-        parts.extend(documents.iter().filter_map(|document| document.below_keys(&keys)));
+    for inherited in release.list_items_at("inherit") {
+        let keys = ["templates".to_owned(), inherited.scalar_text_at("template")];
+        parts.extend(documents.iter().filter_map(|document| document.subtree_at_keys(&keys)));
     }
     parts
 }
 
-pub(crate) fn find_text(release_and_templates: &[Layer], key: &str) -> String {
-    release_and_templates.iter().map(|layer| layer.text(key)).find(|text| !text.is_empty()).unwrap_or_default()
+pub(crate) fn find_first_nonempty_field(release_and_templates: &[YamlLayer], key: &str) -> String {
+    release_and_templates
+        .iter()
+        .map(|layer| layer.scalar_text_at(key))
+        .find(|text| !text.is_empty())
+        .unwrap_or_default()
 }
 
 /// Returns true if a helmfile release or release template has only known keys, and no template actions or secret
 /// references.
-fn is_plain(release: &Layer) -> bool {
+fn has_only_known_literal_fields(release: &YamlLayer) -> bool {
     let Some(fields) = release.value.as_object() else { return false };
-    let is_inherited_whole = release.items("inherit").iter().all(|inherited| inherited.below("except").is_none());
+    let is_inherited_whole =
+        release.list_items_at("inherit").iter().all(|inherited| inherited.subtree_at_path("except").is_none());
     is_inherited_whole
         && fields.iter().all(|(key, value)| {
             let text = value.to_string();
             NEUTRAL_KEYS.contains(&key.as_str())
                 || (READ_KEYS.contains(&key.as_str())
-                    && !text.contains(MASK)
+                    && !text.contains(ACTION_MASK)
                     && !text.contains(SECRET_REFERENCE_PREFIX))
         })
 }
 
 /// Returns the list under `key`; `None` if several layers define that list, since helmfile's merge order is not
 /// modelled.
-fn list_items(release_and_templates: &[Layer], key: &str) -> Option<Vec<Layer>> {
-    let mut lists = release_and_templates.iter().map(|layer| layer.items(key)).filter(|items| !items.is_empty());
+fn find_list_defined_at_most_once(release_and_templates: &[YamlLayer], key: &str) -> Option<Vec<YamlLayer>> {
+    let mut lists =
+        release_and_templates.iter().map(|layer| layer.list_items_at(key)).filter(|items| !items.is_empty());
     let first = lists.next().unwrap_or_default();
     lists.next().is_none().then_some(first)
 }
 
-fn gives_values(argument: &Layer) -> bool {
+fn is_values_or_post_renderer_argument(argument: &YamlLayer) -> bool {
     let argument = argument.value.as_str().unwrap_or_default();
-    ["--set", "--values", "-f", "--post-renderer", MASK].iter().any(|start| argument.starts_with(start))
+    ["--set", "--values", "-f", "--post-renderer", ACTION_MASK].iter().any(|start| argument.starts_with(start))
 }

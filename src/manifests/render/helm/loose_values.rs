@@ -5,15 +5,18 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::chart::{Chart, list_dependencies};
-use super::environment::{is_sample, is_shared, is_shared_by, is_usual_word, names_stage, split_words};
-use crate::manifests::boundary::Boundary;
+use super::chart::{LocalChart, list_dependencies};
+use super::environment::{
+    is_common_values_file_for, is_example_test_or_secret_path, is_generic_path_word, is_named_as_common_values,
+    names_deployment_stage, split_path_into_words,
+};
+use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::CHART;
-use crate::manifests::render::sources::bundled::read_defaults;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::is_server;
+use crate::manifests::render::sources::bundled::read_default_values;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::is_redis_server_name;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::trace::layer::YamlLayer;
 use crate::workload::KnownChart as PublicChart;
 
 /// Top-level keys that identify the files of other tools: Compose, CI, Spring, helm-unittest, API descriptions,
@@ -43,7 +46,7 @@ const CHART_KEYS: [&str; 16] = [
 const MAX_BYTES: usize = 1 << 18;
 
 /// Values files, by the canonical folder of their chart.
-pub(crate) type Pairs = BTreeMap<PathBuf, Vec<Named>>;
+pub(crate) type ValuesFilesByChart = BTreeMap<PathBuf, Vec<ReadablePath>>;
 
 /// A Helm values file that may configure a Redis, and that matches no chart in the repository.
 pub(crate) struct UnpairedValues {
@@ -54,34 +57,35 @@ pub(crate) struct UnpairedValues {
 
 /// Assigns each values file outside a chart to the chart that it fits best. `paths` are the files without manifests,
 /// and `used_by_releases` the canonical paths of the files that releases already read.
-pub(crate) fn pair_with_charts(
+pub(crate) fn pair_values_files_with_charts(
     paths: &[PathBuf],
     used_by_releases: &BTreeSet<PathBuf>,
-    charts: &[Chart],
-    boundary: &Boundary,
-) -> Pairs {
-    let mut pairs = Pairs::new();
+    charts: &[LocalChart],
+    boundary: &PathBoundary,
+) -> ValuesFilesByChart {
+    let mut pairs = ValuesFilesByChart::new();
     if charts.is_empty() {
         return pairs;
     }
     let mut tool_texts = String::new();
     for path in paths.iter().filter(|path| path.extension().is_some_and(|ending| ending != "json")) {
-        let Some(file) = Named::new(path, boundary).filter(|file| !used_by_releases.contains(&file.real)) else {
+        let Some(file) = ReadablePath::new(path, boundary).filter(|file| !used_by_releases.contains(&file.canonical))
+        else {
             continue;
         };
-        if file.real.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
+        if file.canonical.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
             continue;
         }
-        let text = file.read().unwrap_or_default();
+        let text = file.read_text().unwrap_or_default();
         if text.contains("\"helm_release\"") || text.lines().any(|line| line.starts_with("releases:")) {
             tool_texts.push_str(&text);
-        } else if let Some(chart) = find_chart(&file, &text, charts) {
-            pairs.entry(chart.folder.real.clone()).or_default().push(file);
+        } else if let Some(chart) = find_best_chart_for_values_file(&file, &text, charts) {
+            pairs.entry(chart.folder.canonical.clone()).or_default().push(file);
         }
     }
-    for chart in charts.iter().filter(|chart| !is_server(&chart.name)) {
-        if let Some(files) = pairs.get_mut(&chart.folder.real) {
-            drop_unshared(files, chart);
+    for chart in charts.iter().filter(|chart| !is_redis_server_name(&chart.name)) {
+        if let Some(files) = pairs.get_mut(&chart.folder.canonical) {
+            drop_files_used_by_no_environment(files, chart);
         }
     }
     pairs.retain(|_, files| !files.is_empty());
@@ -91,33 +95,45 @@ pub(crate) fn pair_with_charts(
 }
 
 /// Drops the values files, such as `common/shop.yaml`, that neither describe an environment nor are shared by one.
-fn drop_unshared(files: &mut Vec<Named>, chart: &Chart) {
-    let name = |file: &Named| chart.folder.path_to(file).to_ascii_lowercase();
+fn drop_files_used_by_no_environment(files: &mut Vec<ReadablePath>, chart: &LocalChart) {
+    let name = |file: &ReadablePath| chart.folder.relative_path_to(file).to_ascii_lowercase();
     let paths: Vec<String> = files.iter().map(name).collect();
     files.retain(|file| {
         let path = name(file);
-        path.contains("values") || names_stage(&path) || paths.iter().any(|other| is_shared_by(&path, other))
+        path.contains("values")
+            || names_deployment_stage(&path)
+            || paths.iter().any(|other| is_common_values_file_for(&path, other))
     });
 }
 
 /// Finds the chart that fits a values file best, ranked by keys, then by name, then by distance; `None` if two charts
 /// tie.
-fn find_chart<'a>(file: &Named, text: &str, charts: &'a [Chart]) -> Option<&'a Chart> {
-    if text.len() > MAX_BYTES || !file.name.extension().is_some_and(|ending| ending == "yaml" || ending == "yml") {
+fn find_best_chart_for_values_file<'a>(
+    file: &ReadablePath,
+    text: &str,
+    charts: &'a [LocalChart],
+) -> Option<&'a LocalChart> {
+    if text.len() > MAX_BYTES
+        || !file.display_path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml")
+    {
         return None;
     }
-    let values = Layer::of_text(text, file.label()).pop().filter(|layer| !is_foreign(&layer.value))?.value;
+    let values = YamlLayer::parse_documents(text, file.display_name())
+        .pop()
+        .filter(|layer| !is_manifest_or_other_tool_config(&layer.value))?
+        .value;
     let keys = values.as_object().map(serde_json::Map::len).filter(|keys| *keys > 0)?;
-    let is_of_server = is_of_server_chart(&values, &list_names(&file.name), text);
+    let is_of_server =
+        looks_like_redis_chart_values(&values, &list_file_stem_and_parent_names(&file.display_path), text);
     let mut ranked = Vec::new();
     for chart in charts.iter().filter(|chart| !chart.is_library) {
-        let path = chart.folder.path_to(file).to_ascii_lowercase();
-        let is_server_pair = is_of_server && is_server(&chart.name);
-        if is_sample(&path) || !(is_server_pair || is_named_for(&path, chart)) {
+        let path = chart.folder.relative_path_to(file).to_ascii_lowercase();
+        let is_server_pair = is_of_server && is_redis_server_name(&chart.name);
+        if is_example_test_or_secret_path(&path) || !(is_server_pair || is_named_like_values_of_chart(&path, chart)) {
             continue;
         }
         // Up to a quarter of the keys may be unknown, because values files often keep keys from an older chart version.
-        let unknown = count_unknown_keys(chart, &values);
+        let unknown = count_keys_unknown_to_chart(chart, &values);
         if unknown * 4 <= keys {
             ranked.push(((unknown, !path.contains(&chart.name), path.matches("..").count()), chart));
         }
@@ -131,43 +147,46 @@ fn find_chart<'a>(file: &Named, text: &str, charts: &'a [Chart]) -> Option<&'a C
 
 /// Returns true if a file's path relative to the chart mentions values, a deployment stage or a common file, and names
 /// no application other than the chart.
-fn is_named_for(relative_path: &str, chart: &Chart) -> bool {
-    let names = format!("{}/{}", chart.name, chart.folder.real.file_name().unwrap_or_default().display());
-    (relative_path.contains("values") || names_stage(relative_path) || is_shared(relative_path))
-        && split_words(relative_path)
-            .all(|word| is_usual_word(word) || split_words(&names).any(|chart_word| chart_word == word))
+fn is_named_like_values_of_chart(relative_path: &str, chart: &LocalChart) -> bool {
+    let names = format!("{}/{}", chart.name, chart.folder.canonical.file_name().unwrap_or_default().display());
+    (relative_path.contains("values")
+        || names_deployment_stage(relative_path)
+        || is_named_as_common_values(relative_path))
+        && split_path_into_words(relative_path).all(|word| {
+            is_generic_path_word(word) || split_path_into_words(&names).any(|chart_word| chart_word == word)
+        })
 }
 
 /// Counts the top-level keys of `values` that appear in neither the chart's defaults, its dependencies nor its
 /// templates.
-pub(crate) fn count_unknown_keys(chart: &Chart, values: &Value) -> usize {
+pub(crate) fn count_keys_unknown_to_chart(chart: &LocalChart, values: &Value) -> usize {
     let mut keys: Vec<&String> = values.as_object().into_iter().flat_map(|map| map.keys()).collect();
     keys.retain(|key| *key != "global");
-    for defaults in read_defaults(chart) {
+    for defaults in read_default_values(chart) {
         keys.retain(|key| defaults.value.get(key).is_none());
     }
     for dependency in list_dependencies(chart) {
-        keys.retain(|key| **key != dependency.text("name") && **key != dependency.text("alias"));
+        keys.retain(|key| **key != dependency.scalar_text_at("name") && **key != dependency.scalar_text_at("alias"));
     }
-    for template in ChartFiles::list(&chart.folder, &["templates"]).files {
-        let text = template.file.read().unwrap_or_default();
+    for template in ChartFiles::list_in_chart(&chart.folder, &["templates"]).files {
+        let text = template.file.read_text().unwrap_or_default();
         keys.retain(|key| !text.contains(&format!(".Values.{key}")));
     }
     keys.len()
 }
 
 /// Returns true if the YAML is a Kubernetes manifest or another tool's configuration, rather than Helm values.
-pub(crate) fn is_foreign(values: &Value) -> bool {
+pub(crate) fn is_manifest_or_other_tool_config(values: &Value) -> bool {
     FOREIGN_KEYS.iter().chain(&["kind"]).any(|key| values.get(key).is_some())
 }
 
 /// Lists the stem of a file's name, then the names of its two parent folders, all in lower case.
-pub(crate) fn list_names(path: &Path) -> Vec<String> {
+pub(crate) fn list_file_stem_and_parent_names(path: &Path) -> Vec<String> {
     let path = path.with_extension("");
     path.iter().rev().take(3).map(|name| name.to_string_lossy().to_ascii_lowercase()).collect()
 }
 
-pub(crate) fn is_of_server_chart(values: &Value, path_names: &[String], text: &str) -> bool {
+pub(crate) fn looks_like_redis_chart_values(values: &Value, path_names: &[String], text: &str) -> bool {
     if PublicChart::has_conclusive_redis_chart_keys(values) {
         return true;
     }
@@ -180,7 +199,8 @@ pub(crate) fn is_of_server_chart(values: &Value, path_names: &[String], text: &s
     // A Redis-like path is not enough: `redis/exporter-values.yaml` configures no server, and `redis/web-values.yaml`
     // may not.
     let has_other_image =
-        values.pointer("/image/repository").and_then(Value::as_str).is_some_and(|image| !is_server(image));
-    let is_named = !has_other_image && is_server(&path_names.iter().take(2).cloned().collect::<Vec<_>>().join("/"));
+        values.pointer("/image/repository").and_then(Value::as_str).is_some_and(|image| !is_redis_server_name(image));
+    let is_named =
+        !has_other_image && is_redis_server_name(&path_names.iter().take(2).cloned().collect::<Vec<_>>().join("/"));
     sets_maxmemory || has_sentinel || has_master || is_named
 }

@@ -10,11 +10,11 @@ use std::path::Path;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::template::list_value_keys;
-use crate::manifests::render::caveats::Caveats;
-use crate::manifests::render::obstacle::{CHART_REFUSES, Obstacle};
-use crate::manifests::render::sources::signs::{Sign, is_server};
-use crate::manifests::render::tools::command::Tools;
+use super::template::list_referenced_value_keys;
+use crate::manifests::render::caveats::RenderCaveats;
+use crate::manifests::render::obstacle::{HELM_EXECUTION_ERROR_PREFIX, RenderError};
+use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
+use crate::manifests::render::tools::command::RenderTools;
 
 /// The maximum number of Helm runs for one chart. Helm reports only one failure in each run.
 const MAX_RUNS: usize = 32;
@@ -26,7 +26,7 @@ const TEMPLATE_LOCATION_PATTERN: &str = r#"[^\s"(/]+/((?:charts/[^\s/]+/)*templa
 
 /// The omitted templates and placeholder values that Helm needed to render a chart with missing values.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct MissingValues {
+pub(crate) struct MissingValueWorkarounds {
     /// Helm's last error.
     pub(crate) error: String,
     /// The paths of the omitted template files, relative to the chart.
@@ -45,23 +45,25 @@ struct FailedTemplate {
     line: Option<usize>,
 }
 
-impl MissingValues {
+impl MissingValueWorkarounds {
     /// Runs Helm repeatedly until it succeeds. After each failure, empties a template in the temporary `chart_copy` or
     /// adds placeholder values.
-    pub(crate) fn render(
+    pub(crate) fn retry_helm_with_workarounds(
         &mut self,
-        tools: &Tools,
+        tools: &RenderTools,
         chart_copy: &Path,
         arguments: &[OsString],
-    ) -> Result<String, Obstacle> {
+    ) -> Result<String, RenderError> {
         for _ in 0..MAX_RUNS {
             let placeholders = self.keys.iter().map(|key| OsString::from(format!("--set-string={key}={PLACEHOLDER}")));
             let all_arguments: Vec<OsString> = placeholders.chain(arguments.iter().cloned()).collect();
-            self.error = match tools.helm_template(&all_arguments) {
-                Err(Obstacle::Failed(error)) => error,
+            self.error = match tools.run_helm_template(&all_arguments) {
+                Err(RenderError::Failed(error)) => error,
                 result => return result,
             };
-            if let Some(path) = find_unrelated(&self.error, chart_copy).filter(|path| !self.files.contains(path)) {
+            if let Some(path) = find_failed_template_unrelated_to_redis(&self.error, chart_copy)
+                .filter(|path| !self.files.contains(path))
+            {
                 // The file is emptied rather than deleted, because another template may include it to compute a
                 // checksum.
                 fs::write(chart_copy.join(&path), "# left out\n")?;
@@ -69,34 +71,35 @@ impl MissingValues {
                 continue;
             }
             // No placeholder is added here, since it would hide that the missing dependency supplies the value.
-            if self.lacks_dependency && !self.error.contains(CHART_REFUSES) {
+            if self.lacks_dependency && !self.error.contains(HELM_EXECUTION_ERROR_PREFIX) {
                 break;
             }
-            let mut keys = list_keys(&self.error, chart_copy);
+            let mut keys = list_missing_keys_from_error(&self.error, chart_copy);
             keys.retain(|key| {
-                !self.keys.contains(key) && (is_password(key) || is_beside_server(&self.error, chart_copy))
+                !self.keys.contains(key)
+                    && (is_password_key(key) || is_error_unrelated_to_redis(&self.error, chart_copy))
             });
             if keys.is_empty() {
                 break;
             }
             self.keys.append(&mut keys);
         }
-        Err(Obstacle::Failed(self.error.clone()))
+        Err(RenderError::Failed(self.error.clone()))
     }
 
     /// Returns the comment that records these workarounds at the end of a rendering; empty if Helm needed none.
-    pub(crate) fn to_comment(&self) -> String {
+    pub(crate) fn to_trailing_comment(&self) -> String {
         if self.error.is_empty() {
             return String::new();
         }
         serde_json::to_string(self).map(|json| format!("\n{COMMENT_PREFIX}{json}\n")).unwrap_or_default()
     }
 
-    pub(crate) fn read(rendering: &str) -> Option<Self> {
+    pub(crate) fn parse_from_rendering(rendering: &str) -> Option<Self> {
         serde_json::from_str(rendering.lines().next_back()?.strip_prefix(COMMENT_PREFIX)?).ok()
     }
 
-    pub(crate) fn add_to(&self, caveats: &mut Caveats) {
+    pub(crate) fn add_to_caveats(&self, caveats: &mut RenderCaveats) {
         let files = self.files.join(", ");
         if !files.is_empty() && self.lacks_dependency {
             caveats.notes.push(format!("it is judged without {files}, for which Helm lacks a dependency or values"));
@@ -112,59 +115,63 @@ impl MissingValues {
 
 /// Lists the value keys whose absence may have caused a Helm error: the keys in the failing template line, and the
 /// password keys in the message.
-pub(crate) fn list_keys(error: &str, chart_folder: &Path) -> Vec<String> {
-    let innermost = list_templates(error, chart_folder).into_iter().rfind(|template| template.line.is_some());
+pub(crate) fn list_missing_keys_from_error(error: &str, chart_folder: &Path) -> Vec<String> {
+    let innermost =
+        list_templates_named_in_error(error, chart_folder).into_iter().rfind(|template| template.line.is_some());
     // Only the top chart's templates count, because a subchart's value keys differ from the keys that the user sets.
     let Some(template) = innermost.filter(|template| template.path.starts_with("templates/")) else {
         return Vec::new();
     };
     let line = template.line.and_then(|line| template.text.lines().nth(line.checked_sub(1)?)).unwrap_or_default();
-    let mut keys: BTreeSet<String> = list_value_keys(line).iter().map(|keys| keys.join(".")).collect();
+    let mut keys: BTreeSet<String> = list_referenced_value_keys(line).iter().map(|keys| keys.join(".")).collect();
     let words = error.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter));
     let named = words.map(|word| word.trim_start_matches(".Values").trim_matches('.'));
-    keys.extend(named.filter(|word| word.contains('.') && is_password(word)).map(str::to_owned));
+    keys.extend(named.filter(|word| word.contains('.') && is_password_key(word)).map(str::to_owned));
     keys.into_iter().collect()
 }
 
 /// Returns true if Helm failed in a YAML document that is unrelated to Redis, or failed only while encoding a value as
 /// base64.
-fn is_beside_server(error: &str, chart_folder: &Path) -> bool {
-    let Some(template) = list_templates(error, chart_folder).into_iter().next() else { return false };
+fn is_error_unrelated_to_redis(error: &str, chart_folder: &Path) -> bool {
+    let Some(template) = list_templates_named_in_error(error, chart_folder).into_iter().next() else { return false };
     let mut lines = 0;
     let document = template.text.split("\n---").find(|document| {
         lines += document.matches('\n').count() + 1;
         template.line.is_some_and(|line| line <= lines)
     });
-    error.contains("<b64enc>") || document.is_some_and(|document| !may_define_server(&template.path, document))
+    error.contains("<b64enc>") || document.is_some_and(|document| !template_may_define_redis(&template.path, document))
 }
 
-fn is_password(key: &str) -> bool {
+fn is_password_key(key: &str) -> bool {
     let last = key.rsplit('.').next().unwrap_or_default().to_ascii_lowercase();
     ["password", "pass", "token"].iter().any(|end| last.ends_with(end))
 }
 
 /// Returns the path of the failing template so that it can be omitted; `None` if the template may define part of a
 /// Redis server.
-fn find_unrelated(error: &str, chart_folder: &Path) -> Option<String> {
-    let template = list_templates(error, chart_folder).into_iter().rfind(|template| !template.path.contains("/_"))?;
+fn find_failed_template_unrelated_to_redis(error: &str, chart_folder: &Path) -> Option<String> {
+    let template = list_templates_named_in_error(error, chart_folder)
+        .into_iter()
+        .rfind(|template| !template.path.contains("/_"))?;
     let is_notes = template.path.ends_with("/NOTES.txt");
-    (is_notes || !may_define_server(&template.path, &template.text)).then_some(template.path)
+    (is_notes || !template_may_define_redis(&template.path, &template.text)).then_some(template.path)
 }
 
 /// Returns true if a template may define a Redis server, an object that is named after Redis, or a
 /// PersistentVolumeClaim.
-fn may_define_server(path: &str, text: &str) -> bool {
+fn template_may_define_redis(path: &str, text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
-    is_server(&path.to_ascii_lowercase())
-        || Sign::from_text(text) == Sign::Server
+    is_redis_server_name(&path.to_ascii_lowercase())
+        || RedisLikelihood::from_text(text) == RedisLikelihood::Server
         || text.contains("kind: PersistentVolumeClaim")
         || lower.lines().any(|line| {
-            (line.starts_with("  name:") && is_server(line)) || line.trim_start_matches([' ', '-']) == "port: 6379"
+            (line.starts_with("  name:") && is_redis_server_name(line))
+                || line.trim_start_matches([' ', '-']) == "port: 6379"
         })
 }
 
 /// Lists the templates that a Helm error refers to, starting with the outermost template.
-fn list_templates(error: &str, chart_folder: &Path) -> Vec<FailedTemplate> {
+fn list_templates_named_in_error(error: &str, chart_folder: &Path) -> Vec<FailedTemplate> {
     let mut templates = Vec::new();
     let Ok(pattern) = Regex::new(TEMPLATE_LOCATION_PATTERN) else { return templates };
     for captures in pattern.captures_iter(error) {
@@ -181,7 +188,7 @@ fn list_templates(error: &str, chart_folder: &Path) -> Vec<FailedTemplate> {
 
 #[cfg(test)]
 mod tests {
-    use super::may_define_server;
+    use super::template_may_define_redis;
 
     #[test]
     fn distinguishes_redis_templates_from_clients_and_unrelated_templates() {
@@ -194,7 +201,7 @@ mod tests {
             ("templates/services.yaml", "ports:\n  - port: 6379", true),
             ("templates/data.yaml", "kind: PersistentVolumeClaim", true),
         ] {
-            assert_eq!(may_define_server(path, text), expected, "{path}: {text}");
+            assert_eq!(template_may_define_redis(path, text), expected, "{path}: {text}");
         }
     }
 }

@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, text_at};
 use crate::manifests::render::gitops::ignores::list_deployed_folders;
-use crate::manifests::render::kustomize::built::Built;
+use crate::manifests::render::kustomize::built::BuiltOverlay;
 use crate::manifests::render::options::RenderOptions;
-use crate::manifests::render::tools::command::Tools;
-use crate::manifests::render::trace::layer::Layer;
-use crate::manifests::render::trace::origin::layer_of;
+use crate::manifests::render::tools::command::RenderTools;
+use crate::manifests::render::trace::layer::YamlLayer;
+use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::workload::RandomSecretKey;
 
@@ -23,80 +23,83 @@ pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> b
     let secrets: Vec<&str> = set.documents_of_kind("Secret").map(|secret| secret.name.name.as_str()).collect();
     text_at(deployer, "/apiVersion").starts_with("argoproj.io/")
         && !secrets.is_empty()
-        && set.workloads().iter().any(|workload| reads_secret(workload.object(), &secrets))
+        && set.redis_workloads().iter().any(|workload| references_any_secret(workload.object(), &secrets))
 }
 
 /// Returns true if an environment variable or a volume anywhere in `value` refers to one of the Secrets in
 /// `secret_names`.
-fn reads_secret(value: &Value, secret_names: &[&str]) -> bool {
+fn references_any_secret(value: &Value, secret_names: &[&str]) -> bool {
     match value {
         Value::Object(fields) => {
             REFERENCES.iter().any(|pointer| secret_names.contains(&text_at(value, pointer)))
-                || fields.values().any(|field| reads_secret(field, secret_names))
+                || fields.values().any(|field| references_any_secret(field, secret_names))
         }
-        Value::Array(items) => items.iter().any(|item| reads_secret(item, secret_names)),
+        Value::Array(items) => items.iter().any(|item| references_any_secret(item, secret_names)),
         _ => false,
     }
 }
 
 /// Lists the Secret keys that differ between two renderings, and that each sync of the Argo CD Application or
 /// ApplicationSet therefore replaces.
-pub(crate) fn list_random_keys(
+pub(crate) fn list_secret_keys_regenerated_on_sync(
     application: &Value,
     first_rendering: &str,
     second_rendering: &str,
 ) -> Vec<RandomSecretKey> {
     let spec = application.pointer("/spec/template/spec").unwrap_or(&application["spec"]);
-    let second = read_secrets(second_rendering);
-    let mut secrets = read_secrets(first_rendering);
-    secrets.retain(|key, value| second.get(key) != Some(value) && !is_kept(spec, key));
+    let second = read_secret_values(second_rendering);
+    let mut secrets = read_secret_values(first_rendering);
+    secrets.retain(|key, value| second.get(key) != Some(value) && !is_key_preserved_on_sync(spec, key));
     secrets.into_keys().collect()
 }
 
 /// Builds each overlay with `helmCharts` that an Argo CD Application deploys a second time, and records the Secret keys
 /// that differ.
-pub(crate) fn add_random_keys_of_overlays(
-    built: &mut [Built],
+pub(crate) fn record_random_secret_keys_of_overlays(
+    built: &mut [BuiltOverlay],
     plain_manifests: &ManifestSet,
-    tools: &Tools,
+    tools: &RenderTools,
     options: &RenderOptions,
 ) {
     let mut applications = BTreeMap::new();
     for set in built.iter().filter_map(|built| built.result.as_ref().ok()).chain([plain_manifests]) {
         for document in set.documents_of_kind("Application") {
-            let application = layer_of(document, set.origin());
+            let application = layer_from_document(document, set.origin());
             for folder in list_deployed_folders(document, &application, &document.file, &options.boundary) {
                 applications.insert(folder, application.clone());
             }
         }
     }
-    for Built { overlay, result, .. } in built.iter_mut().filter(|built| built.overlay.uses_charts()) {
+    for BuiltOverlay { overlay, result, .. } in built.iter_mut().filter(|built| built.overlay.uses_helm_charts()) {
         let build_again = || match &options.changed {
-            Some(changed) => changed.run_kustomize(overlay, tools, 2),
+            Some(changed) => changed.run_kustomize_cached(overlay, tools, 2),
             None => overlay.run_kustomize(tools),
         };
-        if let (Ok(set), Some(application)) = (result, applications.get(&overlay.folder.real))
+        if let (Ok(set), Some(application)) = (result, applications.get(&overlay.folder.canonical))
             && may_have_random_password(&application.value, set)
-            && let Some(first) = set.documents().first().and_then(|document| document.source.held_text())
-            && let Ok(second) = build_again().and_then(|text| overlay.substitute(text))
+            && let Some(first) = set.documents().first().and_then(|document| document.source.in_memory_text())
+            && let Ok(second) = build_again().and_then(|text| overlay.substitute_flux_variables(text))
         {
-            set.facts.random_keys = list_random_keys(&application.value, first, &second.text);
+            set.facts.random_keys = list_secret_keys_regenerated_on_sync(&application.value, first, &second.text);
         }
     }
 }
 
-fn read_secrets(rendering: &str) -> BTreeMap<RandomSecretKey, Value> {
+fn read_secret_values(rendering: &str) -> BTreeMap<RandomSecretKey, Value> {
     let mut values = BTreeMap::new();
     let documents = rendering
         .split("\n---\n")
         .filter(|document| document.contains("Secret") && !document.contains("openAPIV3Schema"));
     for object in documents
-        .flat_map(|document| Layer::of_text(document, "".into()))
-        .filter(|object| object.text("kind") == "Secret")
+        .flat_map(|document| YamlLayer::parse_documents(document, "".into()))
+        .filter(|object| object.scalar_text_at("kind") == "Secret")
     {
         for (key, value) in ["data", "stringData"].iter().filter_map(|field| object.value[field].as_object()).flatten()
         {
-            values.insert(RandomSecretKey { secret: object.text("metadata/name"), key: key.clone() }, value.clone());
+            values.insert(
+                RandomSecretKey { secret: object.scalar_text_at("metadata/name"), key: key.clone() },
+                value.clone(),
+            );
         }
     }
     values
@@ -104,7 +107,7 @@ fn read_secrets(rendering: &str) -> BTreeMap<RandomSecretKey, Value> {
 
 /// Returns true if Argo CD keeps the live value of a Secret key. Without the sync option `RespectIgnoreDifferences`,
 /// `ignoreDifferences` only hides the change until the next sync.
-fn is_kept(application_spec: &Value, RandomSecretKey { secret, key }: &RandomSecretKey) -> bool {
+fn is_key_preserved_on_sync(application_spec: &Value, RandomSecretKey { secret, key }: &RandomSecretKey) -> bool {
     let is_respected = array_at(application_spec, "/syncPolicy/syncOptions")
         .iter()
         .any(|option| option == "RespectIgnoreDifferences=true");

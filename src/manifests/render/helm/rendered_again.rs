@@ -7,20 +7,20 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::helm_invocation::{HelmInvocation, Values};
-use super::job::CHART_TITLE;
-use super::missing_values::{MissingValues, list_keys};
+use super::helm_invocation::{HelmInvocation, ValuesArgument};
+use super::job::STANDALONE_CHART_TITLE;
+use super::missing_values::{MissingValueWorkarounds, list_missing_keys_from_error};
 use super::public_charts::VENDOR_FOLDERS;
 use crate::manifests::chart_entry::ChartEntry;
 use crate::manifests::files::CHART;
-use crate::manifests::parallel::map_in_batches;
-use crate::manifests::render::gitops::release::Release;
+use crate::manifests::parallel::map_in_parallel_batches;
+use crate::manifests::render::gitops::release::DeclaredRelease;
 use crate::manifests::render::kustomize::overlay_chart::OverlayChart;
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::tools::command::Tools;
-use crate::manifests::render::trace::layer::Layer;
-use crate::manifests::render::trace::origin::Origin;
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::tools::command::RenderTools;
+use crate::manifests::render::trace::layer::YamlLayer;
+use crate::manifests::render::trace::origin::RenderingOrigin;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
@@ -30,18 +30,18 @@ const DEFAULTS: &str = "values.yaml";
 pub(crate) struct HelmRelease {
     pub(crate) title: String,
     /// The location of the object that installs the release, or else of the chart's `Chart.yaml`.
-    pub(crate) anchor: Location,
+    pub(crate) location: Location,
     /// True if the release is only a guess: no file in the repository declares that it is deployed.
     pub(crate) is_assumed: bool,
     pub(in crate::manifests::render) invocation: HelmInvocation,
-    installer: Option<Layer>,
+    installer: Option<YamlLayer>,
     /// The entry in a Kustomize overlay's `helmCharts`, if the release comes from such an entry.
     pub(in crate::manifests::render) in_overlay: Option<OverlayChart>,
     /// False if only the release's chart is known, and its values are not.
     has_values: bool,
     /// The origin of the release's rendering, which also identifies that rendering; `None` if the release was not
     /// rendered.
-    origin: Option<Arc<Origin>>,
+    origin: Option<Arc<RenderingOrigin>>,
 }
 
 /// The name, chart and installing objects that identify a Helm release.
@@ -57,26 +57,29 @@ pub(crate) struct InstalledRelease {
 impl HelmRelease {
     /// Returns a `[[chart]]` entry for plimsoll.toml that sets the values which were missing when the release was
     /// judged.
-    fn draft_entry(&self, tools: &Tools, error: &str) -> Option<ChartEntry> {
-        if self.installer.is_some() || !self.invocation.may_lack_values {
+    fn suggest_chart_settings_for_error(&self, tools: &RenderTools, error: &str) -> Option<ChartEntry> {
+        if self.installer.is_some() || !self.invocation.tolerates_missing_values {
             return None;
         }
         let chart = self.invocation.local_chart()?;
-        let missing = MissingValues::read(&self.invocation.render(tools).ok()?)?;
+        let missing = MissingValueWorkarounds::parse_from_rendering(&self.invocation.run_helm_template(tools).ok()?)?;
         let mut keys: BTreeSet<String> = missing.keys.into_iter().collect();
         for error in [error, missing.error.as_str()] {
-            keys.extend(list_keys(error, &chart.folder.real));
+            keys.extend(list_missing_keys_from_error(error, &chart.folder.canonical));
         }
         let set: Vec<String> = keys.iter().map(|key| format!("{key}=VALUE")).collect();
-        let entry = ChartEntry::new(&chart.folder.label(), self.invocation.list_files().map(Named::label));
+        let entry = ChartEntry::new(
+            &chart.folder.display_name(),
+            self.invocation.list_values_files().map(ReadablePath::display_name),
+        );
         (!set.is_empty()).then_some(ChartEntry { set, ..entry })
     }
 
     /// Returns `None` if the release has neither a Helm invocation nor a known chart.
-    pub(in crate::manifests::render) fn new(
+    pub(in crate::manifests::render) fn from_declared_release(
         title: &str,
         location: &Location,
-        release: &Release,
+        release: &DeclaredRelease,
         rendering: Option<&ManifestSet>,
     ) -> Option<Self> {
         let invocation = release
@@ -88,12 +91,12 @@ impl HelmRelease {
         Some(Self {
             installer: release.installer.clone(),
             origin: rendering.and_then(ManifestSet::origin).cloned(),
-            ..Self::unrendered(title.to_owned(), location.clone(), invocation, release.invocation.is_ok())
+            ..Self::without_rendering(title.to_owned(), location.clone(), invocation, release.invocation.is_ok())
         })
     }
 
     /// Creates a release that is rendered only to verify an edit of `fix`, such as a release of helmfile or Terraform.
-    pub(in crate::manifests::render) fn unrendered(
+    pub(in crate::manifests::render) fn without_rendering(
         title: String,
         location: Location,
         invocation: HelmInvocation,
@@ -111,24 +114,24 @@ impl HelmRelease {
         }
     }
 
-    pub(in crate::manifests::render) fn of_overlay(
+    pub(in crate::manifests::render) fn from_overlay_chart(
         chart: OverlayChart,
         invocation: HelmInvocation,
         rendering: Option<&ManifestSet>,
     ) -> Self {
         let title = format!("chart {}", invocation.chart.name());
-        let release = Self::unrendered(title, chart.overlay.anchor.clone(), invocation, true);
+        let release = Self::without_rendering(title, chart.overlay.location.clone(), invocation, true);
         Self { in_overlay: Some(chart), origin: rendering.and_then(ManifestSet::origin).cloned(), ..release }
     }
 
     /// Returns the location of the `spec` of the object that installs the release. `self.location` may instead point at
     /// a Kustomize patch of that object.
-    pub(crate) fn locate_base(&self) -> Location {
-        let spec = self.installer.as_ref().and_then(|object| object.locate(&["spec".to_owned()], None));
-        spec.unwrap_or_else(|| self.anchor.clone())
+    pub(crate) fn locate_installer_spec(&self) -> Location {
+        let spec = self.installer.as_ref().and_then(|object| object.locate_value(&["spec".to_owned()], None));
+        spec.unwrap_or_else(|| self.location.clone())
     }
 
-    pub(in crate::manifests::render) fn describe(&self) -> InstalledRelease {
+    pub(in crate::manifests::render) fn to_installed_release(&self) -> InstalledRelease {
         InstalledRelease {
             name: self.invocation.release.clone(),
             chart: self.invocation.chart.name().to_owned(),
@@ -137,45 +140,49 @@ impl HelmRelease {
         }
     }
 
-    pub(crate) fn has_made(&self, set: &ManifestSet) -> bool {
+    pub(crate) fn is_source_of_rendering(&self, set: &ManifestSet) -> bool {
         self.origin.as_ref().zip(set.origin()).is_some_and(|(own, other)| Arc::ptr_eq(own, other))
     }
 
     /// Returns true if the file is one of the release's values files, or is part of its chart.
-    pub(crate) fn reads(&self, canonical_path: &Path) -> bool {
+    pub(crate) fn depends_on_file(&self, canonical_path: &Path) -> bool {
         let chart = self.invocation.local_chart();
-        let folders =
-            chart.into_iter().flat_map(|local| local.local_dependencies().into_iter().chain([local.folder.clone()]));
-        let mut inside = folders.filter_map(|folder| canonical_path.strip_prefix(folder.real).ok());
+        let folders = chart
+            .into_iter()
+            .flat_map(|local| local.list_local_dependency_folders().into_iter().chain([local.folder.clone()]));
+        let mut inside = folders.filter_map(|folder| canonical_path.strip_prefix(folder.canonical).ok());
         inside.any(is_part_of_chart)
-            || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.real == canonical_path)
+            || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.canonical == canonical_path)
             || self
                 .invocation
                 .values
                 .iter()
-                .any(|input| self.find_file(input).is_some_and(|file| file.real == canonical_path))
+                .any(|input| self.find_values_file(input).is_some_and(|file| file.canonical == canonical_path))
     }
 
     /// Returns the name of the release's chart as the manifest writes it; `None` for a local chart.
-    pub(crate) fn remote_name(&self) -> Option<&str> {
-        self.invocation.chart.remote().map(|chart| chart.name.as_str())
+    pub(crate) fn remote_chart_name(&self) -> Option<&str> {
+        self.invocation.chart.as_remote().map(|chart| chart.name.as_str())
     }
 
     /// Returns the user's file that contains `values`; `None` for inline values and `--set` assignments.
-    fn find_file(&self, values: &Values) -> Option<Named> {
+    fn find_values_file(&self, values: &ValuesArgument) -> Option<ReadablePath> {
         match values {
-            Values::File(file) => Some(file.clone()),
-            Values::InChart(path, _) => self.invocation.local_chart()?.folder.join_inside(path),
-            Values::Inline(_) | Values::Set(..) => None,
+            ValuesArgument::File(file) => Some(file.clone()),
+            ValuesArgument::InChart(path, _) => self.invocation.local_chart()?.folder.join_without_leaving_folder(path),
+            ValuesArgument::Inline(_) | ValuesArgument::Set(..) => None,
         }
     }
 
-    fn assume(&self, title: String, values: Vec<Values>) -> Self {
+    fn to_assumed_release_with_values(&self, title: String, values: Vec<ValuesArgument>) -> Self {
         let mut invocation =
             HelmInvocation { values, replaces_defaults: false, post_renderers: Vec::new(), ..self.invocation.clone() };
-        invocation.may_lack_values = false;
-        let anchor = self.invocation.local_chart().map_or_else(|| self.anchor.clone(), |chart| chart.file().start());
-        Self { is_assumed: true, ..Self::unrendered(title, anchor, invocation, true) }
+        invocation.tolerates_missing_values = false;
+        let anchor = self
+            .invocation
+            .local_chart()
+            .map_or_else(|| self.location.clone(), |chart| chart.chart_yaml_file().first_line_location());
+        Self { is_assumed: true, ..Self::without_rendering(title, anchor, invocation, true) }
     }
 }
 
@@ -207,7 +214,7 @@ pub(crate) struct ValuesSource {
     /// The path of keys to the values in their document; empty for inline values that the installing object does not
     /// have yet.
     pub(crate) keys: Vec<String>,
-    layer: Option<Layer>,
+    layer: Option<YamlLayer>,
 }
 
 impl ValuesSource {
@@ -215,35 +222,35 @@ impl ValuesSource {
         Self { kind, value, file: None, keys: Vec::new(), layer: None }
     }
 
-    fn of_file(kind: ValuesKind, file: &Named, is_user_file: bool) -> Self {
-        let value = Layer::of_file(file).pop().map(|layer| Value::clone(&layer.value));
-        Self { file: is_user_file.then(|| file.label()), ..Self::new(kind, value.unwrap_or_default()) }
+    fn from_file(kind: ValuesKind, file: &ReadablePath, is_user_file: bool) -> Self {
+        let value = YamlLayer::read_documents(file).pop().map(|layer| Value::clone(&layer.value));
+        Self { file: is_user_file.then(|| file.display_name()), ..Self::new(kind, value.unwrap_or_default()) }
     }
 
-    fn of_kustomization(chart: &OverlayChart, value: Value) -> Self {
+    fn from_kustomization(chart: &OverlayChart, value: Value) -> Self {
         Self {
-            file: Some(chart.kustomization.label()),
+            file: Some(chart.kustomization.display_name()),
             keys: chart.inline_keys.clone(),
             ..Self::new(ValuesKind::File, value)
         }
     }
 
     /// Returns the location of the value at `keys`, if the values are written inside the installing object.
-    pub(crate) fn locate(&self, keys: &[String]) -> Option<Location> {
+    pub(crate) fn locate_inline_value(&self, keys: &[String]) -> Option<Location> {
         let layer = self.layer.as_ref()?;
-        layer.locate(if layer.value.is_string() { &[] } else { keys }, None)
+        layer.locate_value(if layer.value.is_string() { &[] } else { keys }, None)
     }
 }
 
 /// The folder of a release's chart.
 #[derive(Clone)]
-pub(crate) struct ChartFolder(Named);
+pub(crate) struct ChartFolder(ReadablePath);
 
 impl ChartFolder {
     /// Returns the file name under which Plimsoll reads the file at `path` in the chart; `None` if the file does not
     /// exist.
-    pub(crate) fn find(&self, path: &str) -> Option<Arc<str>> {
-        Some(self.0.join_inside(path)?.label())
+    pub(crate) fn find_file_name(&self, path: &str) -> Option<Arc<str>> {
+        Some(self.0.join_without_leaving_folder(path)?.display_name())
     }
 }
 
@@ -256,7 +263,7 @@ pub(crate) struct ReleaseEdits<'a> {
 }
 
 pub(crate) struct HelmReleases {
-    pub(in crate::manifests::render) tools: Tools,
+    pub(in crate::manifests::render) tools: RenderTools,
     pub(in crate::manifests::render) all: Vec<HelmRelease>,
     /// The canonical paths of the folders that the user passed with `--charts`.
     pub(in crate::manifests::render) vendored: Vec<PathBuf>,
@@ -267,14 +274,14 @@ impl HelmReleases {
         &self.all
     }
 
-    pub(crate) fn find_chart(&self, release: &HelmRelease) -> Option<ChartFolder> {
-        release.invocation.chart.folder(&self.tools).ok().map(ChartFolder)
+    pub(crate) fn find_chart_folder(&self, release: &HelmRelease) -> Option<ChartFolder> {
+        release.invocation.chart.fetch_folder(&self.tools).ok().map(ChartFolder)
     }
 
     /// Returns true if the release's chart is in the repository and does not look like a copy of a third party's chart.
-    pub(crate) fn has_own_chart(&self, release: &HelmRelease) -> bool {
+    pub(crate) fn is_chart_maintained_by_user(&self, release: &HelmRelease) -> bool {
         let Some(chart) = release.invocation.local_chart() else { return false };
-        let Named { name, canonical: real, .. } = &chart.folder;
+        let ReadablePath { display_path: name, canonical: real, .. } = &chart.folder;
         let is_subchart =
             real.parent().is_some_and(|parent| parent.ends_with("charts") && parent.with_file_name(CHART).is_file());
         let is_in_vendor_folder = name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor));
@@ -285,53 +292,60 @@ impl HelmReleases {
 
     /// Adds the releases that a script might install from the repository's charts: one for each values file beside a
     /// chart that no release uses, and one with the default values if this run used other values.
-    pub(crate) fn add_assumed(&mut self) {
+    pub(crate) fn add_assumed_releases_of_local_charts(&mut self) {
         let (mut assumed, mut visited) = (Vec::new(), BTreeSet::new());
         for release in &self.all {
             let Some(chart) =
-                release.invocation.local_chart().filter(|local| visited.insert(local.folder.real.clone()))
+                release.invocation.local_chart().filter(|local| visited.insert(local.folder.canonical.clone()))
             else {
                 continue;
             };
             for file in list_values_files(&chart.folder) {
-                if !self.all.iter().any(|other| other.reads(&file.real)) {
-                    assumed.push(release.assume(format!("the chart with {}", file.label()), vec![Values::File(file)]));
+                if !self.all.iter().any(|other| other.depends_on_file(&file.canonical)) {
+                    assumed.push(release.to_assumed_release_with_values(
+                        format!("the chart with {}", file.display_name()),
+                        vec![ValuesArgument::File(file)],
+                    ));
                 }
             }
-            if release.title == CHART_TITLE && !release.invocation.values.is_empty() {
-                assumed.push(release.assume("the chart with its defaults".to_owned(), Vec::new()));
+            if release.title == STANDALONE_CHART_TITLE && !release.invocation.values.is_empty() {
+                assumed
+                    .push(release.to_assumed_release_with_values("the chart with its defaults".to_owned(), Vec::new()));
             }
         }
         self.all.extend(assumed);
     }
 
     /// Lists the sources of a release's Helm values. A later source overrides an earlier source.
-    pub(crate) fn list_values(&self, release: &HelmRelease) -> Vec<ValuesSource> {
+    pub(crate) fn list_values_sources(&self, release: &HelmRelease) -> Vec<ValuesSource> {
         let (invocation, is_local) = (&release.invocation, release.invocation.local_chart().is_some());
-        let folder = self.find_chart(release).map(|folder| folder.0);
-        let defaults = folder.as_ref().and_then(|folder| folder.join_inside(DEFAULTS));
+        let folder = self.find_chart_folder(release).map(|folder| folder.0);
+        let defaults = folder.as_ref().and_then(|folder| folder.join_without_leaving_folder(DEFAULTS));
         let mut sources = Vec::new();
         if !invocation.replaces_defaults
             && let Some(file) = &defaults
         {
-            sources.push(ValuesSource::of_file(ValuesKind::Defaults, file, is_local));
+            sources.push(ValuesSource::from_file(ValuesKind::Defaults, file, is_local));
         }
         for (index, values) in invocation.values.iter().enumerate() {
             let (file, is_user_file) = match values {
-                Values::File(file) => (Some(file.clone()), true),
-                Values::InChart(path, _) => (folder.as_ref().and_then(|folder| folder.join_inside(path)), is_local),
-                Values::Inline(layer) => {
-                    let tree = if layer.value.is_string() { layer.embedded().pop() } else { Some(layer.clone()) };
+                ValuesArgument::File(file) => (Some(file.clone()), true),
+                ValuesArgument::InChart(path, _) => {
+                    (folder.as_ref().and_then(|folder| folder.join_without_leaving_folder(path)), is_local)
+                }
+                ValuesArgument::Inline(layer) => {
+                    let tree =
+                        if layer.value.is_string() { layer.parse_embedded_yaml().pop() } else { Some(layer.clone()) };
                     let value = tree.map(|tree| Value::clone(&tree.value)).unwrap_or_default();
                     if let Some(chart) = &release.in_overlay {
-                        sources.push(ValuesSource::of_kustomization(chart, value));
+                        sources.push(ValuesSource::from_kustomization(chart, value));
                         continue;
                     }
-                    let (keys, layer) = (layer.keys().to_vec(), Some(layer.clone()));
+                    let (keys, layer) = (layer.key_path().to_vec(), Some(layer.clone()));
                     sources.push(ValuesSource { keys, layer, ..ValuesSource::new(ValuesKind::Inline(index), value) });
                     continue;
                 }
-                Values::Set(_, _, layer) => {
+                ValuesArgument::Set(_, _, layer) => {
                     let value =
                         layer.target.iter().rev().fold(Value::clone(&layer.value), |nested, key| json!({key: nested}));
                     sources.push(ValuesSource::new(ValuesKind::Set, value));
@@ -339,13 +353,13 @@ impl HelmReleases {
                 }
             };
             let Some(file) = file else { continue };
-            let is_defaults = defaults.as_ref().is_some_and(|defaults| defaults.real == file.real);
+            let is_defaults = defaults.as_ref().is_some_and(|defaults| defaults.canonical == file.canonical);
             let kind = if is_defaults { ValuesKind::Defaults } else { ValuesKind::File };
-            sources.push(ValuesSource::of_file(kind, &file, is_user_file));
+            sources.push(ValuesSource::from_file(kind, &file, is_user_file));
         }
         if let Some(chart) = &release.in_overlay {
             if sources.iter().all(|source| source.kind == ValuesKind::Defaults) {
-                sources.push(ValuesSource::of_kustomization(chart, Value::Null));
+                sources.push(ValuesSource::from_kustomization(chart, Value::Null));
             }
         } else if !sources.iter().any(|source| source.keys.first().is_some_and(|key| key == "spec")) {
             sources.push(ValuesSource::new(ValuesKind::Inline(invocation.values.len()), Value::Null));
@@ -356,71 +370,74 @@ impl HelmReleases {
 
     /// Renders the edited releases in parallel. The results are not cached, so that two renderings of one release
     /// reveal its random values.
-    pub(crate) fn render(&self, jobs: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
-        map_in_batches(jobs, 1, |edits| -> Result<ManifestSet, String> {
+    pub(crate) fn render_with_edits(&self, jobs: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
+        map_in_parallel_batches(jobs, 1, |edits| -> Result<ManifestSet, String> {
             let release =
                 self.all.get(edits.release).filter(|release| release.has_values).ok_or("its values are not known")?;
-            let anchor = release.anchor.clone();
+            let anchor = release.location.clone();
             if let Some(chart) = &release.in_overlay {
-                let release_files = edits.files.iter().filter(|(file, _)| release.reads(file));
+                let release_files = edits.files.iter().filter(|(file, _)| release.depends_on_file(file));
                 let drafts = release_files.map(|(file, text)| (file.clone(), text.to_string())).collect();
-                let origin = Origin { anchor: anchor.clone(), ..release.invocation.origin(anchor) };
-                return chart.render(&self.tools, drafts, origin).map_err(explain);
+                let origin =
+                    RenderingOrigin { anchor: anchor.clone(), ..release.invocation.build_rendering_origin(anchor) };
+                return chart
+                    .build_overlay_and_keep_chart_objects(&self.tools, drafts, origin)
+                    .map_err(format_render_error);
             }
-            let mut invocation = HelmInvocation { edited: edits.files.clone(), ..release.invocation.clone() };
+            let mut invocation = HelmInvocation { edited_files: edits.files.clone(), ..release.invocation.clone() };
             // An edit may change a template that would be omitted for missing values, so only a complete rendering can
             // verify the edit.
-            invocation.may_lack_values &= edits.files.is_empty() && edits.inline.is_empty();
-            let inline = |value: Value| Values::Inline(Layer::new(Arc::new(value), None));
+            invocation.tolerates_missing_values &= edits.files.is_empty() && edits.inline.is_empty();
+            let inline = |value: Value| ValuesArgument::Inline(YamlLayer::new(Arc::new(value), None));
             for (index, values) in invocation.values.iter_mut().enumerate() {
-                let text = release.find_file(values).and_then(|file| edits.files.get(&file.real));
+                let text = release.find_values_file(values).and_then(|file| edits.files.get(&file.canonical));
                 if let Some(value) = text.map(|text| Value::from(&**text)).or_else(|| edits.inline.get(&index).cloned())
                 {
                     *values = inline(value);
                 }
             }
             invocation.values.extend(edits.inline.get(&release.invocation.values.len()).cloned().map(inline));
-            let text = invocation.render(&self.tools).map_err(|render_error| {
-                let error = explain(render_error);
-                match release.draft_entry(&self.tools, &error) {
+            let text = invocation.run_helm_template(&self.tools).map_err(|render_error| {
+                let error = format_render_error(render_error);
+                match release.suggest_chart_settings_for_error(&self.tools, &error) {
                     Some(entry) => format!(
                         "{error}. An edit needs a stand-in for what your pipeline passes: {}, or add that `set` to the entry \
                          that the chart has",
-                        entry.advise()
+                        entry.format_advice_to_add_entry()
                     ),
                     None => error,
                 }
             })?;
-            let mut origin = Origin { anchor: anchor.clone(), ..invocation.origin(anchor) };
+            let mut origin = RenderingOrigin { anchor: anchor.clone(), ..invocation.build_rendering_origin(anchor) };
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
             origin.other_names = release.origin.iter().flat_map(|first| &first.other_names).cloned().collect();
             origin.purpose = release.origin.as_ref().and_then(|first| first.purpose);
-            let mut set = invocation.read(&text, origin);
-            set.assumptions = invocation.list_caveats(&self.tools, &text).stand_ins;
+            let mut set = invocation.parse_rendering(&text, origin);
+            set.assumptions = invocation.list_rendering_caveats(&self.tools, &text).substitute_chart_assumptions;
             Ok(set)
         })
     }
 }
 
-pub(in crate::manifests::render) fn explain(error: Obstacle) -> String {
+pub(in crate::manifests::render) fn format_render_error(error: RenderError) -> String {
     match error {
-        Obstacle::Failed(message) | Obstacle::Unsupported(message) => message,
+        RenderError::Failed(message) | RenderError::Unsupported(message) => message,
         _ => "an input is missing".to_owned(),
     }
 }
 
 /// Lists the files such as `values-prod.yaml` and `values/prod.yaml` in a chart's folder.
-fn list_values_files(chart: &Named) -> Vec<Named> {
+fn list_values_files(chart: &ReadablePath) -> Vec<ReadablePath> {
     let mut files = Vec::new();
-    for folder in [Some(chart.clone()), chart.join("values")].into_iter().flatten() {
-        let entries = fs::read_dir(&folder.real).into_iter().flatten().flatten();
-        files.extend(entries.filter_map(|entry| folder.find_entry(&entry).ok()));
+    for folder in [Some(chart.clone()), chart.join_existing("values")].into_iter().flatten() {
+        let entries = fs::read_dir(&folder.canonical).into_iter().flatten().flatten();
+        files.extend(entries.filter_map(|entry| folder.resolve_dir_entry(&entry).ok()));
     }
     files.retain(|file| {
-        let path = file.real.strip_prefix(&chart.real);
-        file.real.is_file()
+        let path = file.canonical.strip_prefix(&chart.canonical);
+        file.canonical.is_file()
             && path.is_ok_and(|path| !is_part_of_chart(path) && path.to_string_lossy().contains("values"))
     });
-    files.sort_by(|first, second| first.real.cmp(&second.real));
+    files.sort_by(|first, second| first.canonical.cmp(&second.canonical));
     files
 }

@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value};
 
-use crate::manifests::render::sources::signs::is_server;
-use crate::manifests::render::trace::layer::{Layer, find};
+use crate::manifests::render::sources::signs::is_redis_server_name;
+use crate::manifests::render::trace::layer::{YamlLayer, find_value_by_keys};
 use crate::yaml::Location;
 
 /// The keys in the values of Redis charts that each configure one workload.
@@ -12,7 +12,7 @@ const ROLES: [&str; 5] = ["master", "primary", "replica", "slave", "sentinel"];
 
 /// The names that connect a field of a rendered object to a section of the Helm values, such as the object's and the
 /// container's name.
-pub(crate) struct Subject<'a> {
+pub(crate) struct ValuesSectionSearch<'a> {
     name: &'a str,
     container: &'a str,
     /// The segments of the path of the object's template, starting with the top chart.
@@ -23,13 +23,13 @@ pub(crate) struct Subject<'a> {
     lists: &'static [&'static str],
 }
 
-impl<'a> Subject<'a> {
+impl<'a> ValuesSectionSearch<'a> {
     /// Creates a search for the field at `field_path` in `object`. `template_path` comes from Helm's `# Source:`
     /// comment above the object.
     pub(crate) fn new(object: &'a Value, field_path: &'a [String], template_path: &'a str) -> Self {
         let container =
             field_path.iter().position(|key| key == "containers").and_then(|index| field_path.get(..index + 2));
-        let container = container.and_then(|keys| find(object, keys)?.get("name")?.as_str());
+        let container = container.and_then(|keys| find_value_by_keys(object, keys)?.get("name")?.as_str());
         let lists: &[&str] = match object.get("kind").and_then(Value::as_str) {
             Some("Service") => &["service"],
             Some("ConfigMap") => &["configMaps"],
@@ -48,23 +48,23 @@ impl<'a> Subject<'a> {
 
     /// Returns the location of the most deeply nested matching section in any layer of values. On a tie, the first
     /// layer wins.
-    pub(crate) fn locate_in(&self, layers: &[Layer]) -> Option<Location> {
+    pub(crate) fn locate_deepest_section(&self, layers: &[YamlLayer]) -> Option<Location> {
         let mut sections = Vec::new();
         for layer in layers.iter().rev().filter(|layer| layer.target.is_empty()) {
-            sections.push((layer, self.descend(&layer.value)));
+            sections.push((layer, self.find_section_keys(&layer.value)));
         }
         let (layer, keys) = sections.into_iter().max_by_key(|(_, keys)| keys.len())?;
-        if keys.is_empty() { None } else { layer.locate(&keys, None) }
+        if keys.is_empty() { None } else { layer.locate_value(&keys, None) }
     }
 
-    fn descend(&self, mut value: &Value) -> Vec<String> {
+    fn find_section_keys(&self, mut value: &Value) -> Vec<String> {
         let mut keys: Vec<String> = Vec::new();
         // If a chart only bundles Redis, top-level keys such as `resources` configure the application and must not
         // match.
-        let mut is_in_redis_section = self.folders.first().is_some_and(|chart| is_server(chart));
+        let mut is_in_redis_section = self.folders.first().is_some_and(|chart| is_redis_server_name(chart));
         while let Some(map) = value.as_object() {
-            let Some((key, below)) = self.choose(map, &keys, is_in_redis_section) else { break };
-            is_in_redis_section |= self.is_list(&keys) || is_server(key);
+            let Some((key, below)) = self.choose_best_matching_key(map, &keys, is_in_redis_section) else { break };
+            is_in_redis_section |= self.has_user_chosen_keys(&keys) || is_redis_server_name(key);
             keys.push(key.clone());
             value = below;
         }
@@ -72,19 +72,19 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns true if the keys of the values map at `path` are names that the user chose, as under `controllers`.
-    fn is_list(&self, path: &[String]) -> bool {
+    fn has_user_chosen_keys(&self, path: &[String]) -> bool {
         path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
     }
 
     /// Chooses the entry of `map` whose key best matches the rendered object. `path` is the position of `map` in the
     /// Helm values.
-    fn choose<'v>(
+    fn choose_best_matching_key<'v>(
         &self,
         map: &'v Map<String, Value>,
         path: &[String],
         is_in_redis_section: bool,
     ) -> Option<(&'v String, &'v Value)> {
-        let (is_list, mut rated) = (self.is_list(path), Vec::new());
+        let (is_list, mut rated) = (self.has_user_chosen_keys(path), Vec::new());
         for (key, value) in map.iter().filter(|(_, value)| value.is_object()) {
             let is_dependency =
                 !path.contains(key) && self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);
@@ -93,13 +93,13 @@ impl<'a> Subject<'a> {
             let is_generic = self.lists.contains(&key.as_str());
             let rank = if is_dependency || (key == self.container && (is_list || key == "sentinel")) {
                 4
-            } else if is_named && (is_list || (is_server(key) && !is_in_redis_section)) {
+            } else if is_named && (is_list || (is_redis_server_name(key) && !is_in_redis_section)) {
                 3
             } else if is_in_redis_section && is_role && ROLES.contains(&key.as_str()) {
                 2
             } else if (is_list && map.len() == 1)
                 || is_generic
-                || (is_named && is_server(key))
+                || (is_named && is_redis_server_name(key))
                 || (is_in_redis_section && self.fields.contains(key))
             {
                 1

@@ -1,91 +1,101 @@
 //! The template in the user's repository that a rendered object came from.
 
-use super::actions::{MASK, mask_actions, may_print};
-use crate::manifests::document::Document;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::trace::layer::Layer;
-use crate::manifests::render::trace::matching::Sought;
+use super::actions::{ACTION_MASK, mask_go_template_actions, masked_text_may_render_as};
+use crate::manifests::document::ManifestDocument;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::trace::layer::YamlLayer;
+use crate::manifests::render::trace::matching::RenderedValue;
 use crate::yaml::{Location, Span};
 
 /// The template functions and syntax through which a line may print Helm values that the line does not name.
 const INDIRECTIONS: [&str; 5] = ["include ", "template ", "tpl ", "index ", "$"];
 
-pub(crate) struct Template {
-    file: Named,
+pub(crate) struct ChartTemplate {
+    file: ReadablePath,
     text: String,
     /// The YAML document that renders the object, with its template actions masked; `None` if no such document parses.
-    pub(crate) object: Option<Layer>,
+    pub(crate) object: Option<YamlLayer>,
     /// True for a dependency's template, whose `.Values` are not those of the release.
     pub(crate) is_dependency: bool,
 }
 
-impl Template {
-    pub(crate) fn read(file: Named, document: &Document, is_dependency: bool) -> Option<Self> {
+impl ChartTemplate {
+    pub(crate) fn read_for_rendered_object(
+        file: ReadablePath,
+        document: &ManifestDocument,
+        is_dependency: bool,
+    ) -> Option<Self> {
         let rendered = &document.name;
-        let text = file.read()?;
-        let mut objects = Layer::of_text(&mask_actions(&text), file.label());
+        let text = file.read_text()?;
+        let mut objects = YamlLayer::parse_documents(&mask_go_template_actions(&text), file.display_name());
         objects.retain(|object| {
-            let name = object.text("metadata/name");
-            may_print(&object.text("kind"), &rendered.kind) && (name.is_empty() || may_print(&name, &rendered.name))
+            let name = object.scalar_text_at("metadata/name");
+            masked_text_may_render_as(&object.scalar_text_at("kind"), &rendered.kind)
+                && (name.is_empty() || masked_text_may_render_as(&name, &rendered.name))
         });
-        let literal_name_length = |object: &Layer| object.text("metadata/name").replace('_', "").len();
+        let literal_name_length = |object: &YamlLayer| object.scalar_text_at("metadata/name").replace('_', "").len();
         // If the names of two workloads come from values, the name of the first container may still distinguish them.
         let container = "/spec/template/spec/containers/0/name";
-        let is_alike = |object: &Layer| object.value.pointer(container) == document.value().pointer(container);
-        let object = objects
-            .into_iter()
-            .rev()
-            .max_by_key(|object| (!object.text("kind").contains(MASK), literal_name_length(object), is_alike(object)));
+        let is_alike =
+            |object: &YamlLayer| object.value.pointer(container) == document.load_object().pointer(container);
+        let object = objects.into_iter().rev().max_by_key(|object| {
+            (!object.scalar_text_at("kind").contains(ACTION_MASK), literal_name_length(object), is_alike(object))
+        });
         Some(Self { file, text, object, is_dependency })
     }
 
     /// Lists the keys of the Helm values that the template line at `location` prints; empty if the line may also print
     /// other values.
-    pub(crate) fn list_printed_values(&self, location: &Location) -> Vec<Vec<String>> {
+    pub(crate) fn list_value_keys_printed_at(&self, location: &Location) -> Vec<Vec<String>> {
         let line = self.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
         let line = line.unwrap_or_default().replace("$.Values", ".Values");
         if self.is_dependency || INDIRECTIONS.iter().any(|indirection| line.contains(indirection)) {
             return Vec::new();
         }
-        list_value_keys(&line)
+        list_referenced_value_keys(&line)
     }
 
     /// Returns the location of the first `kind:` line that contains `kind`, or else the start of the template file.
-    pub(crate) fn locate_kind(&self, kind: &str) -> Location {
+    pub(crate) fn locate_kind_line(&self, kind: &str) -> Location {
         let index = self.text.lines().position(|line| line.starts_with("kind:") && line.contains(kind));
         match index {
-            Some(index) => Location { file: self.file.label(), span: Span::of_line(&self.text, index + 1, 1) },
-            None => self.file.start(),
+            Some(index) => Location {
+                file: self.file.display_name(),
+                span: Span::from_column_to_line_end(&self.text, index + 1, 1),
+            },
+            None => self.file.first_line_location(),
         }
     }
 
     /// Returns the location of a value that the template writes literally under the same keys as the rendered object;
     /// `None` unless there is exactly one match.
-    pub(crate) fn locate_word(&self, sought: &Sought) -> Option<Location> {
+    pub(crate) fn locate_unique_literal_value(&self, sought: &RenderedValue) -> Option<Location> {
         if sought.text.is_empty() {
             return None;
         }
         let lines: Vec<&str> = self.text.lines().collect();
         let mut positions = Vec::new();
         for (index, line) in lines.iter().enumerate() {
-            let Some(offset) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else {
+            let Some(offset) =
+                find_whole_word_offset(line, &sought.text).filter(|_| !line.trim_start().starts_with('#'))
+            else {
                 continue;
             };
             let before = line.get(..offset)?;
-            let context = format!("{} {before}", list_parents(lines.get(..=index)?).join(" "));
+            let context = format!("{} {before}", list_parent_lines_of_last_line(lines.get(..=index)?).join(" "));
             let is_own_line = line.trim() == sought.text;
             if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
                 positions.push((index + 1, before.chars().count() + 1));
             }
         }
         let [(line, column)] = positions.as_slice() else { return None };
-        let start = Span::of_line(&self.text, *line, *column).start;
-        Some(Location { file: self.file.label(), span: Span { start, end: start.after(&sought.text) } })
+        let start = Span::from_column_to_line_end(&self.text, *line, *column).start;
+        Some(Location { file: self.file.display_name(), span: Span { start, end: start.advanced_past(&sought.text) } })
     }
 }
 
 /// Lists the path of keys in each reference of the form `.Values.a.b` in `text`.
-pub(crate) fn list_value_keys(text: &str) -> Vec<Vec<String>> {
+pub(crate) fn list_referenced_value_keys(text: &str) -> Vec<Vec<String>> {
     let mut key_paths = Vec::new();
     for rest in text.split(".Values.").skip(1) {
         let path = rest.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter)).next();
@@ -95,7 +105,7 @@ pub(crate) fn list_value_keys(text: &str) -> Vec<Vec<String>> {
 }
 
 /// Returns the byte offset of the first occurrence of `word` in `line` that is not adjacent to a letter or digit.
-fn find_word(line: &str, word: &str) -> Option<usize> {
+fn find_whole_word_offset(line: &str, word: &str) -> Option<usize> {
     let mut starts = line.match_indices(word).map(|(offset, _)| offset);
     starts.find(|offset| {
         let (before, after) =
@@ -105,7 +115,7 @@ fn find_word(line: &str, word: &str) -> Option<usize> {
 }
 
 /// Returns the lines that the last line is nested in, by indentation.
-fn list_parents<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+fn list_parent_lines_of_last_line<'a>(lines: &[&'a str]) -> Vec<&'a str> {
     let mut parents = Vec::new();
     let mut depth = usize::MAX;
     for line in lines.iter().rev() {

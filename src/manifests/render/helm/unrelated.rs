@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::chart::{Chart, list_dependencies};
+use super::chart::{LocalChart, list_dependencies};
 use super::helm_invocation::HelmInvocation;
 use crate::engine::list_all_service_names;
-use crate::manifests::render::chart_store::archive_limits::{check_archive, is_packaged_subchart};
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::tools::command::Tools;
+use crate::manifests::render::chart_store::archive_limits::{check_archive_limits, is_packaged_subchart};
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::tools::vetted_copy::{ChartFile, ChartFiles};
 use crate::manifests::set::ManifestSet;
 
@@ -22,9 +22,9 @@ const NAMESPACE_KIND_LINE: &str = "kind: Namespace";
 
 /// A chart whose files and dependencies neither mention Redis nor render a GitOps release.
 #[derive(Clone, Default)]
-pub(crate) struct Unrelated {
+pub(crate) struct RedisFreeChart {
     /// The error for the first dependency that is not available locally.
-    pub(crate) missing: Option<Obstacle>,
+    pub(crate) missing_dependency: Option<RenderError>,
     /// True if an unavailable dependency can't be disabled by any values. A rendering that lacks a dependency and has
     /// no Redis server is never used.
     pub(crate) is_always_incomplete: bool,
@@ -32,45 +32,55 @@ pub(crate) struct Unrelated {
 
 /// The cached results of checking charts for Redis, by each chart's canonical folder.
 #[derive(Default)]
-pub(crate) struct UnrelatedCharts(BTreeMap<PathBuf, Option<Unrelated>>);
+pub(crate) struct RedisFreeChartCache(BTreeMap<PathBuf, Option<RedisFreeChart>>);
 
-impl UnrelatedCharts {
+impl RedisFreeChartCache {
     /// Returns `Some` if the release certainly runs no Redis; `None` if only a run of Helm can show that.
-    pub(crate) fn find(&mut self, invocation: &HelmInvocation, tools: &Tools) -> Option<Unrelated> {
+    pub(crate) fn check_if_redis_free(
+        &mut self,
+        invocation: &HelmInvocation,
+        tools: &RenderTools,
+    ) -> Option<RedisFreeChart> {
         let chart = invocation.local_chart()?;
-        if [&invocation.release, &invocation.namespace, &invocation.read_values()].iter().any(|text| may_matter(text)) {
+        if [&invocation.release, &invocation.namespace, &invocation.read_values_as_text()]
+            .iter()
+            .any(|text| mentions_redis_or_gitops_api(text))
+        {
             return None;
         }
-        self.0.entry(chart.folder.real.clone()).or_insert_with(|| search_chart(chart, tools)).clone()
+        self.0
+            .entry(chart.folder.canonical.clone())
+            .or_insert_with(|| check_chart_tree_is_redis_free(chart, tools))
+            .clone()
     }
 }
 
 /// Returns true if a Redis server has a Service with a name such as `cache`, so that a client can connect without
 /// mentioning Redis.
-pub(crate) fn may_have_unmarked_client(set: &ManifestSet) -> bool {
-    set.workloads().iter().any(|server| {
+pub(crate) fn has_redis_service_with_generic_name(set: &ManifestSet) -> bool {
+    set.redis_workloads().iter().any(|server| {
         let services = list_all_service_names(&server.workload, server.object(), server.inventory());
-        services.iter().any(|name| Sign::from_text(name) == Sign::Absent)
+        services.iter().any(|name| RedisLikelihood::from_text(name) == RedisLikelihood::Absent)
     })
 }
 
-fn search_chart(top_chart: &Chart, tools: &Tools) -> Option<Unrelated> {
+fn check_chart_tree_is_redis_free(top_chart: &LocalChart, tools: &RenderTools) -> Option<RedisFreeChart> {
     let (mut pending, mut visited) = (vec![top_chart.clone()], BTreeSet::new());
-    let mut redis_free_chart = Unrelated::default();
+    let mut redis_free_chart = RedisFreeChart::default();
     while let Some(chart) = pending.pop() {
-        if !visited.insert(chart.folder.real.clone()) {
+        if !visited.insert(chart.folder.canonical.clone()) {
             continue;
         }
-        pending.extend(search_files(&chart, tools)?);
-        pending.extend(chart.local_dependencies().into_iter().map(Chart::read));
+        pending.extend(unpack_subcharts_if_files_are_redis_free(&chart, tools)?);
+        pending.extend(chart.list_local_dependency_folders().into_iter().map(LocalChart::from_folder));
         for remote in chart.remote_dependencies() {
-            match tools.pull(remote) {
-                Ok(pulled) => pending.push(Chart::read(pulled.folder)),
-                Err(Obstacle::Download(_)) => {
-                    redis_free_chart
-                        .missing
-                        .get_or_insert_with(|| Obstacle::Download(format!("chart {}", remote.title())));
-                    redis_free_chart.is_always_incomplete |= is_always_on(top_chart, &remote.name);
+            match tools.find_or_download_chart(remote) {
+                Ok(pulled) => pending.push(LocalChart::from_folder(pulled.folder)),
+                Err(RenderError::NeedsDownload(_)) => {
+                    redis_free_chart.missing_dependency.get_or_insert_with(|| {
+                        RenderError::NeedsDownload(format!("chart {}", remote.format_name_and_version()))
+                    });
+                    redis_free_chart.is_always_incomplete |= is_dependency_always_enabled(top_chart, &remote.name);
                 }
                 Err(_) => return None,
             }
@@ -79,19 +89,19 @@ fn search_chart(top_chart: &Chart, tools: &Tools) -> Option<Unrelated> {
     Some(redis_free_chart)
 }
 
-fn is_always_on(chart: &Chart, dependency: &str) -> bool {
+fn is_dependency_always_enabled(chart: &LocalChart, dependency: &str) -> bool {
     list_dependencies(chart).iter().any(|declaration| {
-        declaration.text("name") == dependency
-            && declaration.below("condition").is_none()
-            && declaration.below("tags").is_none()
+        declaration.scalar_text_at("name") == dependency
+            && declaration.subtree_at_path("condition").is_none()
+            && declaration.subtree_at_path("tags").is_none()
     })
 }
 
 /// Unpacks and returns the packaged subcharts of a chart; `None` if any other file may be relevant to Redis, or a file
 /// can't be read.
-fn search_files(chart: &Chart, tools: &Tools) -> Option<Vec<Chart>> {
-    let listed = ChartFiles::list(&chart.folder, &[]);
-    if listed.refusal.is_some() || chart.lacks_local_dependency() || chart.may_install() {
+fn unpack_subcharts_if_files_are_redis_free(chart: &LocalChart, tools: &RenderTools) -> Option<Vec<LocalChart>> {
+    let listed = ChartFiles::list_in_chart(&chart.folder, &[]);
+    if listed.refusal.is_some() || chart.lacks_local_dependency() || chart.may_render_gitops_releases() {
         return None;
     }
     let mut packaged = Vec::new();
@@ -102,15 +112,19 @@ fn search_files(chart: &Chart, tools: &Tools) -> Option<Vec<Chart>> {
             continue;
         }
         if is_packaged_subchart(path) {
-            check_archive(&file.real).ok()?;
-            packaged.push(Chart::read(tools.unpack(file).ok()?));
-        } else if file.read().is_some_and(|text| may_matter(&text) || text.contains(NAMESPACE_KIND_LINE)) {
+            check_archive_limits(&file.canonical).ok()?;
+            packaged.push(LocalChart::from_folder(tools.unpack_chart_if_archive(file).ok()?));
+        } else if file
+            .read_text()
+            .is_some_and(|text| mentions_redis_or_gitops_api(&text) || text.contains(NAMESPACE_KIND_LINE))
+        {
             return None;
         }
     }
     Some(packaged)
 }
 
-fn may_matter(text: &str) -> bool {
-    Sign::from_text(text) > Sign::Absent || GITOPS_API_VERSIONS.iter().any(|version| text.contains(version))
+fn mentions_redis_or_gitops_api(text: &str) -> bool {
+    RedisLikelihood::from_text(text) > RedisLikelihood::Absent
+        || GITOPS_API_VERSIONS.iter().any(|version| text.contains(version))
 }

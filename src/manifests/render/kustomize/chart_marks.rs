@@ -1,7 +1,7 @@
 //! Preserves the chart and template of each object through Kustomize, which drops Helm's comments. Both are added as
 //! top-level fields, which no user patch touches, and are turned back into comments after the build.
 
-use crate::manifests::document::CHART_NUMBER;
+use crate::manifests::document::CHART_NUMBER_PREFIX;
 
 /// The prefix of a chart's folder name in the temporary copy of an overlay. The chart's number follows the prefix.
 pub(crate) const CHART_PREFIX: &str = "chart-";
@@ -11,7 +11,7 @@ const SOURCE: &str = "# Source: ";
 
 /// Adds the fields `plimsollChart` and `plimsollSource`, with the chart's number and the template's path, to each
 /// object that Helm rendered.
-pub(crate) fn mark(rendering: &str, chart_number: usize) -> String {
+pub(crate) fn add_chart_source_fields(rendering: &str, chart_number: usize) -> String {
     let mut pieces = Vec::new();
     let (mut source, mut is_at_start) = ("", false);
     for line in rendering.split_inclusive('\n') {
@@ -36,22 +36,22 @@ pub(crate) fn mark(rendering: &str, chart_number: usize) -> String {
 }
 
 /// Turns the fields `plimsollChart` and `plimsollSource` in the output of Kustomize back into comments.
-pub(crate) fn unmark(kustomize_output: &str) -> String {
+pub(crate) fn turn_chart_source_fields_into_comments(kustomize_output: &str) -> String {
     kustomize_output
-        .replace(&format!("\n{NUMBER_FIELD}"), &format!("\n{CHART_NUMBER}"))
+        .replace(&format!("\n{NUMBER_FIELD}"), &format!("\n{CHART_NUMBER_PREFIX}"))
         .replace(&format!("\n{SOURCE_FIELD}"), &format!("\n{SOURCE}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::yaml::read_documents;
+    use crate::yaml::parse_objects;
 
     #[test]
     fn adds_source_fields_in_every_yaml_style_and_skips_empty_documents() {
         let bodies = ["kind: A", "# Nothing.", "\n  kind: B\n  data: {}", "{\"kind\": \"C\"}"];
         let rendering = bodies.map(|body| format!("---\n# Source: kv/templates/a b.yaml\n{body}\n")).concat();
-        let read = read_documents("", &mark(&rendering, 3));
+        let read = parse_objects("", &add_chart_source_fields(&rendering, 3));
         assert!(read.errors.is_empty() && read.objects.len() == 3);
         for object in read.objects {
             assert_eq!(object.value["plimsollChart"], 3);

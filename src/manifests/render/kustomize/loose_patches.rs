@@ -5,38 +5,54 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::kustomization::{Role, Scan};
+use super::kustomization::{InputRole, KustomizationScan};
 use crate::kubernetes::{array_at, text_at};
-use crate::manifests::render::sources::paths::{Named, normalize};
-use crate::manifests::render::sources::signs::is_server;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::sources::paths::{ReadablePath, normalize_path};
+use crate::manifests::render::sources::signs::is_redis_server_name;
+use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
 
 /// Rewrites a kustomization's patches, generators and replicas so that Kustomize skips them if their target is absent.
 /// `applies_to_available_chart` is true if they also apply to a chart whose objects are not rendered yet.
-pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, applies_to_available_chart: bool) {
-    let patches = list_targeted(fields, folder, scan);
+pub(crate) fn make_patches_tolerate_missing_objects(
+    fields: &mut Value,
+    folder: &Path,
+    scan: &KustomizationScan,
+    applies_to_available_chart: bool,
+) {
+    let patches = list_patches_with_explicit_targets(fields, folder, scan);
     json_patch::merge(fields, &json!({"patchesStrategicMerge": null, "patches": patches}));
     if applies_to_available_chart {
         return;
     }
     for field in ["configMapGenerator", "secretGenerator", "replicas"] {
         if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut) {
-            entries
-                .retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text_at(entry, "/name")));
+            entries.retain(|entry| {
+                (field != "replicas" && generator_creates_new_object(entry))
+                    || may_define_object_named(scan, text_at(entry, "/name"))
+            });
         }
     }
 }
 
 /// Returns true if a kustomization that applies to the objects of `kustomization_folder` modifies a Redis server that
 /// is missing from `build`.
-pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, build: &ManifestSet) -> bool {
-    let modifying_folders = scan.list_changers(kustomization_folder);
-    let is_absent =
-        |name: &str| is_server(name) && build.candidates().all(|workload| !workload.name.name.contains(name));
-    for (folder, fields) in scan.read_kustomizations().iter().filter(|(folder, _)| modifying_folders.contains(*folder))
+pub(crate) fn is_patched_redis_missing_from_build(
+    scan: &KustomizationScan,
+    kustomization_folder: &Path,
+    build: &ManifestSet,
+) -> bool {
+    let modifying_folders = scan.list_kustomizations_applied_to_folder(kustomization_folder);
+    let is_absent = |name: &str| {
+        is_redis_server_name(name)
+            && build.redis_candidate_documents().all(|workload| !workload.name.name.contains(name))
+    };
+    for (folder, fields) in
+        scan.parse_kustomizations_by_folder().iter().filter(|(folder, _)| modifying_folders.contains(*folder))
     {
-        for patch in list_targeted(fields, folder, scan).iter().chain(array_at(fields, "/patchesJson6902")) {
+        for patch in
+            list_patches_with_explicit_targets(fields, folder, scan).iter().chain(array_at(fields, "/patchesJson6902"))
+        {
             let is_workload = matches!(text_at(patch, "/target/kind"), "Deployment" | "StatefulSet");
             if is_workload
                 && is_absent(text_at(patch, "/target/name"))
@@ -46,7 +62,7 @@ pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, bu
             }
         }
         let mut named = array_at(fields, "/images").iter().chain(array_at(fields, "/replicas"));
-        if named.any(|entry| is_server(text_at(entry, "/name"))) && build.workloads().is_empty() {
+        if named.any(|entry| is_redis_server_name(text_at(entry, "/name"))) && build.redis_workloads().is_empty() {
             return true;
         }
     }
@@ -55,7 +71,7 @@ pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, bu
 
 /// Lists the patches of a kustomization in the order in which they apply, and gives each patch an explicit `target` if
 /// possible.
-fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
+fn list_patches_with_explicit_targets(fields: &Value, folder: &Path, scan: &KustomizationScan) -> Vec<Value> {
     let mut entries = Vec::new();
     for written in array_at(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
         entries.push(if written.contains(':') { json!({"patch": written}) } else { json!({"path": written}) });
@@ -63,17 +79,18 @@ fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
     entries.extend_from_slice(array_at(fields, "/patches"));
     let mut patches = Vec::new();
     for entry in entries {
-        let file = scan.copy.files.get(&normalize(&folder.join(text_at(&entry, "/path"))));
-        let written = file.and_then(|file| read(scan, file));
-        let documents = Layer::of_text(written.as_deref().unwrap_or(text_at(&entry, "/patch")), "".into());
-        let is_named =
-            !documents.is_empty() && documents.iter().all(|document| !document.text("metadata/name").is_empty());
+        let file = scan.copy.files.get(&normalize_path(&folder.join(text_at(&entry, "/path"))));
+        let written = file.and_then(|file| read_draft_or_file(scan, file));
+        let documents = YamlLayer::parse_documents(written.as_deref().unwrap_or(text_at(&entry, "/patch")), "".into());
+        let is_named = !documents.is_empty()
+            && documents.iter().all(|document| !document.scalar_text_at("metadata/name").is_empty());
         if entry.get("target").is_some() || !is_named {
             patches.push(entry);
             continue;
         }
         for document in documents {
-            let [kind, name, namespace] = ["kind", "metadata/name", "metadata/namespace"].map(|key| document.text(key));
+            let [kind, name, namespace] =
+                ["kind", "metadata/name", "metadata/namespace"].map(|key| document.scalar_text_at(key));
             // Kustomize treats the names in a patch's `target` as regular expressions, so they must be escaped.
             let [name, namespace] = [name, namespace].map(|name| regex::escape(&name).replace("\\-", "-"));
             let target = json!({"kind": kind, "name": name, "namespace": namespace});
@@ -83,24 +100,30 @@ fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
     patches
 }
 
-fn read(scan: &Scan, file: &Named) -> Option<String> {
-    scan.drafts.get(&file.real).cloned().or_else(|| file.read())
+fn read_draft_or_file(scan: &KustomizationScan, file: &ReadablePath) -> Option<String> {
+    scan.drafts.get(&file.canonical).cloned().or_else(|| file.read_text())
 }
 
-fn creates(generator: &Value) -> bool {
+fn generator_creates_new_object(generator: &Value) -> bool {
     !matches!(text_at(generator, "/behavior"), "merge" | "replace")
 }
 
 /// Returns true if an available resource or generator may produce an object named `name`.
-fn may_define(scan: &Scan, name: &str) -> bool {
-    let resources = scan.inputs.iter().filter(|input| input.role == Role::Resource);
-    let mut names: Vec<String> =
-        resources.flat_map(|input| Layer::of_file(&input.file)).map(|object| object.text("metadata/name")).collect();
+fn may_define_object_named(scan: &KustomizationScan, name: &str) -> bool {
+    let resources = scan.inputs.iter().filter(|input| input.role == InputRole::Resource);
+    let mut names: Vec<String> = resources
+        .flat_map(|input| YamlLayer::read_documents(&input.file))
+        .map(|object| object.scalar_text_at("metadata/name"))
+        .collect();
     let mut has_affix = false;
-    for fields in scan.read_kustomizations().values() {
+    for fields in scan.parse_kustomizations_by_folder().values() {
         has_affix |= fields.get("namePrefix").or(fields.get("nameSuffix")).is_some();
         let generators = array_at(fields, "/configMapGenerator").iter().chain(array_at(fields, "/secretGenerator"));
-        names.extend(generators.filter(|entry| creates(entry)).map(|entry| text_at(entry, "/name").to_owned()));
+        names.extend(
+            generators
+                .filter(|entry| generator_creates_new_object(entry))
+                .map(|entry| text_at(entry, "/name").to_owned()),
+        );
     }
     names.iter().any(|defined_name| defined_name == name || (has_affix && name.contains(defined_name)))
 }

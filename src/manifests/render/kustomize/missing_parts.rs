@@ -6,31 +6,31 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use super::kustomization::{Role, Scan, is_private, names_secret};
-use super::loose_patches::loosen;
+use super::kustomization::{InputRole, KustomizationScan, has_secret_in_file_name, seems_deliberately_uncommitted};
+use super::loose_patches::make_patches_tolerate_missing_objects;
 use crate::manifests::files::KUSTOMIZATIONS;
-use crate::manifests::render::obstacle::{Obstacle, hide_quoted};
-use crate::manifests::render::sources::bundled::base_implies_server;
-use crate::manifests::render::sources::paths::normalize;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::tools::command::Tools;
+use crate::manifests::render::obstacle::{RenderError, redact_credentials_and_quoted_input};
+use crate::manifests::render::sources::bundled::remote_base_bundles_redis;
+use crate::manifests::render::sources::paths::normalize_path;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::tools::command::RenderTools;
 use crate::yaml::Location;
 
 /// The annotation that flags a generated ConfigMap or Secret which lacks keys because some of its source files are
 /// missing.
 const INCOMPLETE_ANNOTATION: &str = "plimsoll.dev/incomplete";
 
-pub(crate) struct MissingPart {
+pub(crate) struct MissingBuildInput {
     pub(crate) title: String,
-    pub(crate) kind: PartKind,
-    pub(crate) obstacle: Obstacle,
-    pub(crate) sign: Sign,
+    pub(crate) kind: MissingBuildInputKind,
+    pub(crate) error: RenderError,
+    pub(crate) redis_evidence: RedisLikelihood,
     /// The canonical folder of the kustomization that refers to the missing input.
-    pub(crate) owner: PathBuf,
+    pub(crate) kustomization_folder: PathBuf,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PartKind {
+pub(crate) enum MissingBuildInputKind {
     /// A Secret manifest, or a source file of a ConfigMap or Secret generator.
     Data,
     Resource,
@@ -39,119 +39,141 @@ pub(crate) enum PartKind {
 }
 
 /// A plan for building a Kustomize overlay without the files, remote resources and charts that are unavailable.
-pub(crate) struct Reduction<'a> {
-    scan: &'a Scan,
+pub(crate) struct PartialBuildPlan<'a> {
+    scan: &'a KustomizationScan,
     allows_download: bool,
-    pub(crate) parts: Vec<MissingPart>,
+    pub(crate) missing_inputs: Vec<MissingBuildInput>,
     /// The kustomizations and plugin configurations for the temporary copy, with the references to missing inputs
     /// removed.
     pub(crate) rewritten: BTreeMap<PathBuf, String>,
 }
 
-impl<'a> Reduction<'a> {
-    pub(crate) fn plan(scan: &'a Scan, tools: &Tools) -> Self {
+impl<'a> PartialBuildPlan<'a> {
+    pub(crate) fn from_scan(scan: &'a KustomizationScan, tools: &RenderTools) -> Self {
         let mut plan = Self {
             scan,
             allows_download: tools.allows_download,
-            parts: Vec::new(),
+            missing_inputs: Vec::new(),
             rewritten: scan.copy.rewritten.clone(),
         };
-        let mut kustomizations = scan.read_kustomizations();
+        let mut kustomizations = scan.parse_kustomizations_by_folder();
         for (folder, fields) in &mut kustomizations {
-            plan.drop_charts(folder, fields, tools);
-            plan.drop_resources(folder, fields);
-            plan.drop_generator_files(folder, fields);
+            plan.omit_unavailable_charts(folder, fields, tools);
+            plan.omit_unavailable_resources(folder, fields);
+            plan.omit_unavailable_generator_files(folder, fields);
         }
-        let owners: BTreeSet<&Path> = plan.parts.iter().map(|part| part.owner.as_path()).collect();
-        for folder in owners.into_iter().flat_map(|owner| scan.list_changers(owner)).collect::<BTreeSet<_>>() {
+        let owners: BTreeSet<&Path> =
+            plan.missing_inputs.iter().map(|part| part.kustomization_folder.as_path()).collect();
+        for folder in owners
+            .into_iter()
+            .flat_map(|owner| scan.list_kustomizations_applied_to_folder(owner))
+            .collect::<BTreeSet<_>>()
+        {
             let Some(mut fields) = kustomizations.get(folder).cloned() else { continue };
-            if plan.lacks_objects() || !scan.private.is_empty() {
+            if plan.omits_resources_or_charts() || !scan.uncommitted_resources.is_empty() {
                 let mut charts = scan.copy.charts.iter().enumerate();
                 let has_chart = charts.any(|(number, chart)| {
-                    !plan.lacks_chart(number) && scan.list_changers(&chart.folder.real).contains(folder)
+                    !plan.omits_chart(number)
+                        && scan.list_kustomizations_applied_to_folder(&chart.folder.canonical).contains(folder)
                 });
-                loosen(&mut fields, folder, scan, has_chart);
+                make_patches_tolerate_missing_objects(&mut fields, folder, scan, has_chart);
             }
             plan.rewritten.insert(folder.join(KUSTOMIZATIONS[0]), fields.to_string());
         }
         plan
     }
 
-    pub(crate) fn lacks_objects(&self) -> bool {
-        self.parts.iter().any(|part| part.kind != PartKind::Data)
+    pub(crate) fn omits_resources_or_charts(&self) -> bool {
+        self.missing_inputs.iter().any(|part| part.kind != MissingBuildInputKind::Data)
     }
 
-    pub(crate) fn lacks_chart(&self, chart_number: usize) -> bool {
-        self.parts.iter().any(|part| part.kind == PartKind::Chart(chart_number))
+    pub(crate) fn omits_chart(&self, chart_number: usize) -> bool {
+        self.missing_inputs.iter().any(|part| part.kind == MissingBuildInputKind::Chart(chart_number))
     }
 
     /// Returns one note that lists the omitted inputs which are unlikely to run Redis. The other omitted inputs are
     /// reported as not judged.
-    pub(crate) fn describe(&self) -> Option<String> {
-        let parts = self.parts.iter().filter(|part| !part.sign.is_likely());
+    pub(crate) fn format_omitted_inputs_note(&self) -> Option<String> {
+        let parts = self.missing_inputs.iter().filter(|part| !part.redis_evidence.is_server_likely());
         let titles = Vec::from_iter(parts.map(|part| part.title.as_str()).collect::<BTreeSet<_>>());
         let verb = if titles.len() == 1 { "is" } else { "are" };
         (!titles.is_empty()).then(|| format!("it is built without {}, which {verb} not at hand", titles.join(", ")))
     }
 
     /// Finds a remote address that the kustomizations still refer to after the missing inputs were removed.
-    pub(crate) fn find_remote(&self) -> Option<&String> {
+    pub(crate) fn find_required_remote_address(&self) -> Option<&String> {
         self.scan.remote.iter().find(|address| {
             let quoted = Value::from(address.as_str()).to_string();
-            self.parts.is_empty() || self.rewritten.values().any(|text| text.contains(quoted.trim_matches('"')))
+            self.missing_inputs.is_empty()
+                || self.rewritten.values().any(|text| text.contains(quoted.trim_matches('"')))
         })
     }
 
     /// Returns the error of the missing resource or chart that is most likely to run Redis.
-    pub(crate) fn find_obstacle(&self) -> Option<Obstacle> {
-        let parts = self.parts.iter().filter(|part| part.kind != PartKind::Data);
-        parts.max_by_key(|part| part.sign).map(|part| part.obstacle.clone())
+    pub(crate) fn find_error_of_likeliest_redis_input(&self) -> Option<RenderError> {
+        let parts = self.missing_inputs.iter().filter(|part| part.kind != MissingBuildInputKind::Data);
+        parts.max_by_key(|part| part.redis_evidence).map(|part| part.error.clone())
     }
 
-    fn drop_charts(&mut self, folder: &Path, fields: &mut Value, tools: &Tools) {
-        let Some(entries) = list_mut(fields, "helmCharts") else { return };
-        for (number, chart) in self.scan.copy.charts.iter().enumerate().filter(|(_, chart)| chart.folder.real == folder)
+    fn omit_unavailable_charts(&mut self, folder: &Path, fields: &mut Value, tools: &RenderTools) {
+        let Some(entries) = find_array_mut(fields, "helmCharts") else { return };
+        for (number, chart) in
+            self.scan.copy.charts.iter().enumerate().filter(|(_, chart)| chart.folder.canonical == folder)
         {
-            for remote in chart.source.list_remote() {
-                let Err(error @ Obstacle::Download(_)) = tools.pull(&remote) else { continue };
-                entries.retain(|entry| !entry["name"].as_str().is_some_and(|name| chart.place.ends_with(name)));
-                let (title, kind) = (format!("chart {}", chart.source.name()), PartKind::Chart(number));
-                self.parts.push(MissingPart { title, kind, error, sign: chart.sign(), owner: folder.to_owned() });
+            for remote in chart.source.list_charts_to_download() {
+                let Err(error @ RenderError::NeedsDownload(_)) = tools.find_or_download_chart(&remote) else {
+                    continue;
+                };
+                entries.retain(|entry| !entry["name"].as_str().is_some_and(|name| chart.path_in_copy.ends_with(name)));
+                let (title, kind) = (format!("chart {}", chart.source.name()), MissingBuildInputKind::Chart(number));
+                self.missing_inputs.push(MissingBuildInput {
+                    title,
+                    kind,
+                    error,
+                    redis_evidence: chart.estimate_redis_evidence(),
+                    kustomization_folder: folder.to_owned(),
+                });
                 break;
             }
         }
     }
 
-    fn drop_resources(&mut self, folder: &Path, fields: &mut Value) {
+    fn omit_unavailable_resources(&mut self, folder: &Path, fields: &mut Value) {
         for field in ["resources", "bases"] {
-            let Some(entries) = list_mut(fields, field) else { continue };
+            let Some(entries) = find_array_mut(fields, field) else { continue };
             entries.retain(|entry| {
                 let path = entry.as_str().unwrap_or_default();
-                let is_private = self.scan.private.contains(&normalize(&folder.join(path)));
-                let is_missing = is_private || (self.is_remote(path) && !self.allows_download);
+                let is_private = self.scan.uncommitted_resources.contains(&normalize_path(&folder.join(path)));
+                let is_missing = is_private || (self.is_remote_address(path) && !self.allows_download);
                 if is_missing {
-                    let is_secret = is_private && names_secret(Path::new(path));
-                    self.add(folder, path, if is_secret { PartKind::Data } else { PartKind::Resource });
+                    let is_secret = is_private && has_secret_in_file_name(Path::new(path));
+                    self.record_missing_input(
+                        folder,
+                        path,
+                        if is_secret { MissingBuildInputKind::Data } else { MissingBuildInputKind::Resource },
+                    );
                 }
                 !is_missing
             });
         }
     }
 
-    fn drop_generator_files(&mut self, folder: &Path, fields: &mut Value) {
+    fn omit_unavailable_generator_files(&mut self, folder: &Path, fields: &mut Value) {
         for field in ["secretGenerator", "configMapGenerator"] {
-            for generator in list_mut(fields, field).into_iter().flatten() {
-                let count = self.parts.len();
-                let mut keep = |entry: &Value| self.keep_generator_file(folder, entry, field == "secretGenerator");
+            for generator in find_array_mut(fields, field).into_iter().flatten() {
+                let count = self.missing_inputs.len();
+                let mut keep = |entry: &Value| {
+                    self.keep_generator_file_or_record_missing(folder, entry, field == "secretGenerator")
+                };
                 for key in ["files", "envs"] {
-                    if let Some(entries) = list_mut(generator, key) {
+                    if let Some(entries) = find_array_mut(generator, key) {
                         entries.retain(&mut keep);
                     }
                 }
                 if generator.get("env").is_some_and(|entry| !keep(entry)) {
                     json_patch::merge(generator, &json!({"env": null}));
                 }
-                if self.parts.len() > count {
+                if self.missing_inputs.len() > count {
                     json_patch::merge(generator, &json!({"options": {"annotations": {INCOMPLETE_ANNOTATION: "true"}}}));
                 }
             }
@@ -160,52 +182,64 @@ impl<'a> Reduction<'a> {
 
     /// Returns true if a generator's source file is available. Otherwise records the file as a missing input and
     /// returns false.
-    fn keep_generator_file(&mut self, folder: &Path, entry: &Value, is_secret_generator: bool) -> bool {
+    fn keep_generator_file_or_record_missing(
+        &mut self,
+        folder: &Path,
+        entry: &Value,
+        is_secret_generator: bool,
+    ) -> bool {
         let entry = entry.as_str().unwrap_or_default();
         let path = entry.split_once('=').map_or(entry, |(_, path)| path);
-        let file = normalize(&folder.join(path));
-        let is_missing = if self.is_remote(path) {
+        let file = normalize_path(&folder.join(path));
+        let is_missing = if self.is_remote_address(path) {
             !self.allows_download
         } else {
-            !file.exists() && (is_secret_generator || is_private(&file))
+            !file.exists() && (is_secret_generator || seems_deliberately_uncommitted(&file))
         };
         if is_missing {
-            self.add(folder, path, PartKind::Data);
+            self.record_missing_input(folder, path, MissingBuildInputKind::Data);
         }
         !is_missing
     }
 
-    fn is_remote(&self, path: &str) -> bool {
+    fn is_remote_address(&self, path: &str) -> bool {
         self.scan.remote.iter().any(|address| address == path)
     }
 
-    fn add(&mut self, folder: &Path, path: &str, kind: PartKind) {
-        let title = hide_quoted(path);
-        let error = if self.is_remote(path) {
-            Obstacle::Download(title.clone())
+    fn record_missing_input(&mut self, folder: &Path, path: &str, kind: MissingBuildInputKind) {
+        let title = redact_credentials_and_quoted_input(path);
+        let error = if self.is_remote_address(path) {
+            RenderError::NeedsDownload(title.clone())
         } else {
-            Obstacle::Failed(format!("{title} does not exist"))
+            RenderError::Failed(format!("{title} does not exist"))
         };
         let evidence = match kind {
-            PartKind::Data => Sign::Absent,
-            _ if base_implies_server(path) => Sign::Implied,
-            _ => Sign::of_name(path),
+            MissingBuildInputKind::Data => RedisLikelihood::Absent,
+            _ if remote_base_bundles_redis(path) => RedisLikelihood::Implied,
+            _ => RedisLikelihood::from_name(path),
         };
-        self.parts.push(MissingPart { title, kind, error, sign: evidence, owner: folder.to_owned() });
+        self.missing_inputs.push(MissingBuildInput {
+            title,
+            kind,
+            error,
+            redis_evidence: evidence,
+            kustomization_folder: folder.to_owned(),
+        });
     }
 }
 
-impl MissingPart {
-    pub(crate) fn locate(&self, scan: &Scan) -> Option<Location> {
-        let kustomization =
-            scan.inputs.iter().find(|input| input.role == Role::Kustomization && input.owner == self.owner)?;
-        Some(kustomization.file.start())
+impl MissingBuildInput {
+    pub(crate) fn locate_referring_kustomization(&self, scan: &KustomizationScan) -> Option<Location> {
+        let kustomization = scan.inputs.iter().find(|input| {
+            input.role == InputRole::Kustomization && input.kustomization_folder == self.kustomization_folder
+        })?;
+        Some(kustomization.file.first_line_location())
     }
 }
 
 /// Removes the generated ConfigMaps and Secrets that lack keys from the output of Kustomize, so that no rule reports
 /// such a key as absent.
-pub(crate) fn drop_incomplete(kustomize_output: &str) -> String {
+pub(crate) fn drop_incomplete_generated_objects(kustomize_output: &str) -> String {
     let annotation = format!("\n    {INCOMPLETE_ANNOTATION}: ");
     let is_data = |document: &str| document.contains("\nkind: Secret\n") || document.contains("\nkind: ConfigMap\n");
     kustomize_output
@@ -214,6 +248,6 @@ pub(crate) fn drop_incomplete(kustomize_output: &str) -> String {
         .collect()
 }
 
-fn list_mut<'a>(fields: &'a mut Value, key: &str) -> Option<&'a mut Vec<Value>> {
+fn find_array_mut<'a>(fields: &'a mut Value, key: &str) -> Option<&'a mut Vec<Value>> {
     fields.get_mut(key)?.as_array_mut()
 }

@@ -6,61 +6,65 @@ use std::sync::OnceLock;
 
 use serde_json::{Map, Value};
 
-use super::chart_marks::unmark;
-use super::kustomization::{Drafts, Input, Role, Scan, names_secret};
-use super::missing_parts::{Reduction, drop_incomplete};
+use super::chart_marks::turn_chart_source_fields_into_comments;
+use super::kustomization::{DraftFiles, InputRole, KustomizationScan, KustomizeInput, has_secret_in_file_name};
+use super::missing_parts::{PartialBuildPlan, drop_incomplete_generated_objects};
 use crate::kubernetes::{ObjectRef, text_at};
-use crate::manifests::assumption::Assumption;
-use crate::manifests::boundary::Boundary;
-use crate::manifests::files::folder_of;
-use crate::manifests::render::gitops::deployer::Deployer;
-use crate::manifests::render::gitops::variables::Substituted;
-use crate::manifests::render::helm::chart::Chart;
-use crate::manifests::render::obstacle::{Obstacle, hide_quoted};
-use crate::manifests::render::sources::bundled::overlay_implies_server;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::tools::command::{Access, Build, Tools, find_kustomize};
-use crate::manifests::render::tools::vetted_copy::{Copier, create};
-use crate::manifests::render::trace::layer::Layer;
-use crate::manifests::render::trace::origin::{Origin, SourceObject};
+use crate::manifests::assumption::RenderAssumption;
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::files::parent_folder;
+use crate::manifests::render::gitops::deployer::FolderDeployer;
+use crate::manifests::render::gitops::variables::SubstitutedRendering;
+use crate::manifests::render::helm::chart::LocalChart;
+use crate::manifests::render::obstacle::{RenderError, redact_credentials_and_quoted_input};
+use crate::manifests::render::sources::bundled::overlay_likely_deploys_redis;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::tools::command::{
+    KustomizeBuild, NetworkAccess, RenderTools, find_kustomize_program_and_subcommand,
+};
+use crate::manifests::render::tools::vetted_copy::{RenderInputCopier, create_file_with_parents};
+use crate::manifests::render::trace::layer::YamlLayer;
+use crate::manifests::render::trace::origin::{RenderingOrigin, SourceObject};
 use crate::yaml::Location;
 
 /// A kustomization with its inputs.
-pub(crate) struct Overlay {
+pub(crate) struct KustomizeOverlay {
     /// The kustomization file, or the file of the Flux Kustomization for which a kustomization is generated.
-    pub(in crate::manifests::render) file: Named,
-    pub(in crate::manifests::render) folder: Named,
+    pub(in crate::manifests::render) file: ReadablePath,
+    pub(in crate::manifests::render) folder: ReadablePath,
     /// The location at which messages about the whole build point.
-    pub(in crate::manifests::render) anchor: Location,
+    pub(in crate::manifests::render) location: Location,
     /// The Flux Kustomization or Argo CD Application whose options are added to the kustomization.
-    pub(in crate::manifests::render) deployer: Option<Deployer>,
+    pub(in crate::manifests::render) deployer: Option<FolderDeployer>,
     /// The resources of the kustomization that Flux generates for a folder; empty if the folder has its own
     /// kustomization.
-    listed: Vec<String>,
+    generated_resources: Vec<String>,
     pub(in crate::manifests::render) is_component: bool,
-    pub(in crate::manifests::render) scan: Scan,
+    pub(in crate::manifests::render) scan: KustomizationScan,
     /// True if the builds omit a resource or chart that could contain any object. The first build sets this value.
     pub(in crate::manifests::render) is_partial: OnceLock<bool>,
 }
 
-impl Overlay {
+impl KustomizeOverlay {
     /// Reads a kustomization file; `None` if the file is missing, or contains another kind of object, such as Flux's
     /// Kustomization.
-    pub(in crate::manifests::render) fn read(file: &Path, boundary: &Boundary) -> Option<Self> {
-        let (folder, file) = (Named::new(&folder_of(file), boundary)?, Named::new(file, boundary)?);
-        let first = Layer::of_file(&file).into_iter().next();
-        let (version, kind) = first.map(|first| (first.text("apiVersion"), first.text("kind"))).unwrap_or_default();
+    pub(in crate::manifests::render) fn from_kustomization_file(file: &Path, boundary: &PathBoundary) -> Option<Self> {
+        let (folder, file) = (ReadablePath::new(&parent_folder(file), boundary)?, ReadablePath::new(file, boundary)?);
+        let first = YamlLayer::read_documents(&file).into_iter().next();
+        let (version, kind) =
+            first.map(|first| (first.scalar_text_at("apiVersion"), first.scalar_text_at("kind"))).unwrap_or_default();
         if !version.is_empty() && !kind.is_empty() && !version.starts_with("kustomize.config.k8s.io/") {
             return None;
         }
-        let (scan, is_component) = (Scan::of_folder(&folder, Map::new(), Drafts::new()), kind == "Component");
+        let (scan, is_component) =
+            (KustomizationScan::from_folder(&folder, Map::new(), DraftFiles::new()), kind == "Component");
         Some(Self {
-            anchor: file.start(),
+            location: file.first_line_location(),
             file,
             folder,
             deployer: None,
-            listed: Vec::new(),
+            generated_resources: Vec::new(),
             is_component,
             scan,
             is_partial: OnceLock::new(),
@@ -69,13 +73,13 @@ impl Overlay {
 
     /// Reads a folder with the options of the Flux or Argo CD object that deploys it. `generated_resources` is empty if
     /// the folder has a kustomization.
-    pub(in crate::manifests::render) fn deployed(
-        deployer: &Deployer,
-        file: &Named,
+    pub(in crate::manifests::render) fn for_deployer(
+        deployer: &FolderDeployer,
+        file: &ReadablePath,
         location: Location,
         generated_resources: Vec<String>,
     ) -> Self {
-        let scan = scan_deployed(deployer, &generated_resources, Drafts::new());
+        let scan = scan_with_deployer_options(deployer, &generated_resources, DraftFiles::new());
         let (file, folder, deployer) = (file.clone(), deployer.folder.clone(), Some(deployer.clone()));
         Self {
             file,
@@ -90,19 +94,19 @@ impl Overlay {
     }
 
     /// Scans the overlay again as if the edited files in `drafts` were written to disk.
-    pub(in crate::manifests::render) fn with_drafts(&self, drafts: Drafts) -> Self {
-        let deployer = self.deployer.as_ref().map(|deployer| deployer.with_drafts(&drafts));
+    pub(in crate::manifests::render) fn rescan_with_draft_files(&self, drafts: DraftFiles) -> Self {
+        let deployer = self.deployer.as_ref().map(|deployer| deployer.with_edits_from_drafts(&drafts));
         let scan = match &deployer {
-            Some(deployer) => scan_deployed(deployer, &self.listed, drafts),
-            None => Scan::of_folder(&self.folder, Map::new(), drafts),
+            Some(deployer) => scan_with_deployer_options(deployer, &self.generated_resources, drafts),
+            None => KustomizationScan::from_folder(&self.folder, Map::new(), drafts),
         };
-        let (file, folder, anchor) = (self.file.clone(), self.folder.clone(), self.anchor.clone());
+        let (file, folder, anchor) = (self.file.clone(), self.folder.clone(), self.location.clone());
         Self {
             file,
             folder,
-            anchor,
+            location: anchor,
             deployer,
-            listed: self.listed.clone(),
+            generated_resources: self.generated_resources.clone(),
             is_component: false,
             scan,
             is_partial: OnceLock::new(),
@@ -110,129 +114,159 @@ impl Overlay {
     }
 
     /// Returns the name of the file that identifies the overlay in messages.
-    pub(crate) fn name(&self) -> &str {
-        &self.anchor.file
+    pub(crate) fn display_file_name(&self) -> &str {
+        &self.location.file
     }
 
-    pub(crate) fn has_variables(&self) -> bool {
-        self.deployer.as_ref().is_some_and(|deployer| deployer.variables().is_some())
+    pub(crate) fn has_flux_variables(&self) -> bool {
+        self.deployer.as_ref().is_some_and(|deployer| deployer.post_build_variables().is_some())
     }
 
-    pub(crate) fn uses_charts(&self) -> bool {
+    pub(crate) fn uses_helm_charts(&self) -> bool {
         !self.scan.copy.charts.is_empty()
     }
 
     /// Lists the files and the folders of charts that the build depends on.
-    pub(crate) fn list_inputs(&self) -> impl Iterator<Item = &Path> {
+    pub(crate) fn list_input_paths(&self) -> impl Iterator<Item = &Path> {
         let inputs = self.scan.inputs.iter().map(|input| &input.file).chain(&self.scan.charts);
         let deployer =
-            self.deployer.iter().flat_map(|deployer| deployer.variable_files.iter().chain([&deployer.file.real]));
-        inputs.map(|input| &input.real).chain(deployer).map(PathBuf::as_path)
+            self.deployer.iter().flat_map(|deployer| deployer.variable_files.iter().chain([&deployer.file.canonical]));
+        inputs.map(|input| &input.canonical).chain(deployer).map(PathBuf::as_path)
     }
 
     /// Estimates how likely the build is to contain Redis. If `wants_releases` is true, a HelmRelease or Application
     /// among the inputs counts as faint evidence.
-    pub(in crate::manifests::render) fn sign(&self, wants_releases: bool) -> Sign {
-        let Scan { inputs, charts, remote, missing, has_unread_inputs: is_blind, refusal, .. } = &self.scan;
+    pub(in crate::manifests::render) fn estimate_redis_evidence(&self, wants_releases: bool) -> RedisLikelihood {
+        let KustomizationScan { inputs, charts, remote, missing, has_unread_inputs: is_blind, refusal, .. } =
+            &self.scan;
         if *is_blind {
-            return Sign::Server;
+            return RedisLikelihood::Server;
         }
-        let mut evidence = remote.iter().chain(missing).map(|name| Sign::of_name(name)).max().unwrap_or_default();
-        let resources = self.scan.private.iter().filter(|file| !names_secret(file)).filter_map(|file| file.file_name());
-        evidence = resources.map(|name| Sign::of_name(&name.to_string_lossy())).fold(evidence, Sign::max);
-        let has_unread = !remote.is_empty() || !missing.is_empty() || matches!(refusal, Some(Obstacle::Outside(_)));
+        let mut evidence =
+            remote.iter().chain(missing).map(|name| RedisLikelihood::from_name(name)).max().unwrap_or_default();
+        let resources = self
+            .scan
+            .uncommitted_resources
+            .iter()
+            .filter(|file| !has_secret_in_file_name(file))
+            .filter_map(|file| file.file_name());
+        evidence = resources
+            .map(|name| RedisLikelihood::from_name(&name.to_string_lossy()))
+            .fold(evidence, RedisLikelihood::max);
+        let has_unread =
+            !remote.is_empty() || !missing.is_empty() || matches!(refusal, Some(RenderError::OutsideBoundary(_)));
         if has_unread || !charts.is_empty() {
-            evidence = evidence.max(Sign::Faint);
+            evidence = evidence.max(RedisLikelihood::Faint);
         }
-        for chart in self.scan.copy.charts.iter().filter_map(|chart| chart.source.remote()) {
-            evidence = evidence.max(Sign::of_name(&chart.name)).max(Sign::Faint);
+        for chart in self.scan.copy.charts.iter().filter_map(|chart| chart.source.as_remote()) {
+            evidence = evidence.max(RedisLikelihood::from_name(&chart.name)).max(RedisLikelihood::Faint);
         }
-        let variables = self.deployer.as_ref().and_then(Deployer::variables);
-        let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.fields()).to_string());
-        for text in inputs.iter().filter_map(|input| input.file.read()).chain(options) {
+        let variables = self.deployer.as_ref().and_then(FolderDeployer::post_build_variables);
+        let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.kustomization_fields()).to_string());
+        for text in inputs.iter().filter_map(|input| input.file.read_text()).chain(options) {
             let text = variables
                 .as_ref()
-                .and_then(|variables| variables.substitute(&text).ok())
+                .and_then(|variables| variables.substitute_in_rendering(&text).ok())
                 .map_or(text, |filled| filled.text);
-            evidence = evidence.max(Sign::from_text(&text));
+            evidence = evidence.max(RedisLikelihood::from_text(&text));
             if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
-                evidence = evidence.max(Sign::Faint);
+                evidence = evidence.max(RedisLikelihood::Faint);
             }
         }
-        evidence = charts.iter().map(|folder| Chart::read(folder.clone()).sign()).fold(evidence, Sign::max);
-        if evidence < Sign::Server && overlay_implies_server(&self.scan) { evidence.with_bundle() } else { evidence }
+        evidence = charts
+            .iter()
+            .map(|folder| LocalChart::from_folder(folder.clone()).redis_evidence())
+            .fold(evidence, RedisLikelihood::max);
+        if evidence < RedisLikelihood::Server && overlay_likely_deploys_redis(&self.scan) {
+            evidence.raise_for_bundled_redis()
+        } else {
+            evidence
+        }
     }
 
-    pub(in crate::manifests::render) fn build(&self, tools: &Tools) -> Result<Substituted, Obstacle> {
-        self.substitute(self.run_kustomize(tools)?)
+    pub(in crate::manifests::render) fn build_and_substitute_variables(
+        &self,
+        tools: &RenderTools,
+    ) -> Result<SubstitutedRendering, RenderError> {
+        self.substitute_flux_variables(self.run_kustomize(tools)?)
     }
 
     /// Substitutes the `postBuild` variables of the overlay's Flux Kustomization in the output of Kustomize.
-    pub(in crate::manifests::render) fn substitute(&self, text: String) -> Result<Substituted, Obstacle> {
-        match self.deployer.as_ref().and_then(Deployer::variables) {
-            Some(variables) => variables.substitute(&text),
-            None => Ok(Substituted { text, undefined: Vec::new(), has_hidden_variables: false }),
+    pub(in crate::manifests::render) fn substitute_flux_variables(
+        &self,
+        text: String,
+    ) -> Result<SubstitutedRendering, RenderError> {
+        match self.deployer.as_ref().and_then(FolderDeployer::post_build_variables) {
+            Some(variables) => variables.substitute_in_rendering(&text),
+            None => Ok(SubstitutedRendering { text, undefined: Vec::new(), has_hidden_variables: false }),
         }
     }
 
-    pub(in crate::manifests::render) fn run_kustomize(&self, tools: &Tools) -> Result<String, Obstacle> {
-        let Scan { refusal, copy, has_outside_file, drafts, .. } = &self.scan;
+    pub(in crate::manifests::render) fn run_kustomize(&self, tools: &RenderTools) -> Result<String, RenderError> {
+        let KustomizationScan { refusal, copy, has_outside_file, drafts, .. } = &self.scan;
         if let Some(refusal) = refusal {
             // If Kustomize is not installed, that error takes precedence: the broken overlay is then only one of many
             // unbuilt overlays.
             if !self.scan.missing.is_empty() {
-                find_kustomize()?;
+                find_kustomize_program_and_subcommand()?;
             }
             return Err(refusal.clone());
         }
-        let build_plan = Reduction::plan(&self.scan, tools);
-        let access = match build_plan.find_remote() {
-            None => Access::Offline,
-            Some(_) if tools.allows_download => Access::Download,
-            Some(remote) => return Err(Obstacle::Download(hide_quoted(remote))),
+        let build_plan = PartialBuildPlan::from_scan(&self.scan, tools);
+        let access = match build_plan.find_required_remote_address() {
+            None => NetworkAccess::Offline,
+            Some(_) if tools.allows_download => NetworkAccess::Download,
+            Some(remote) => return Err(RenderError::NeedsDownload(redact_credentials_and_quoted_input(remote))),
         };
-        let root = tools.new_folder()?;
-        let mut copier = Copier::default();
+        let root = tools.create_temp_folder()?;
+        let mut copier = RenderInputCopier::default();
         copier.edited = drafts.iter().map(|(file, text)| (file.clone(), text.as_str().into())).collect();
         for (number, chart) in copy.charts.iter().enumerate() {
-            if !build_plan.lacks_chart(number) {
-                chart.source.copy(tools, &mut copier, &mirror(root.path(), &chart.place))?;
+            if !build_plan.omits_chart(number) {
+                chart.source.copy_with_dependencies(
+                    tools,
+                    &mut copier,
+                    &map_path_into_copy(root.path(), &chart.path_in_copy),
+                )?;
             }
         }
         for (path, file) in &copy.files {
-            copier.copy_file(file, &mirror(root.path(), path))?;
+            copier.copy_file(file, &map_path_into_copy(root.path(), path))?;
         }
         for (path, text) in drafts.iter().filter(|(path, _)| !path.exists()) {
-            create(&mirror(root.path(), path))?.write_all(text.as_bytes())?;
+            create_file_with_parents(&map_path_into_copy(root.path(), path))?.write_all(text.as_bytes())?;
         }
         // The rewritten kustomizations are written last, so that they overwrite any unchanged copy at the same path.
         for (path, text) in &build_plan.rewritten {
-            create(&mirror(root.path(), path))?.write_all(text.as_bytes())?;
+            create_file_with_parents(&map_path_into_copy(root.path(), path))?.write_all(text.as_bytes())?;
         }
-        let build = Build {
-            folder: &mirror(root.path(), &self.folder.real),
+        let build = KustomizeBuild {
+            folder: &map_path_into_copy(root.path(), &self.folder.canonical),
             access,
-            uses_helm: (0..copy.charts.len()).any(|number| !build_plan.lacks_chart(number)),
+            uses_helm: (0..copy.charts.len()).any(|number| !build_plan.omits_chart(number)),
             // Flux also lets a build load files outside its folder. This is safe as long as every input is known.
-            may_leave_folder: *has_outside_file && access == Access::Offline,
+            may_leave_folder: *has_outside_file && access == NetworkAccess::Offline,
         };
-        let text = match (tools.kustomize(&build), build_plan.find_obstacle()) {
+        let text = match (tools.run_kustomize_build(&build), build_plan.find_error_of_likeliest_redis_input()) {
             (Ok(text), None) => text,
             (Ok(text), Some(_)) if !text.trim().is_empty() => text,
             // The missing input is reported as the cause, because the remaining build is empty or may have failed for
             // lack of it.
             (_, Some(missing)) => return Err(missing),
-            (Err(error), None) => return Err(error.rename(root.path(), "")),
+            (Err(error), None) => return Err(error.replace_temporary_path(root.path(), "")),
         };
-        Ok(drop_incomplete(&unmark(&text)))
+        Ok(drop_incomplete_generated_objects(&turn_chart_source_fields_into_comments(&text)))
     }
 
     /// Lists one assumption for each chart that was substituted for a chart in the overlay's `helmCharts`.
-    pub(in crate::manifests::render) fn list_stand_ins(&self, tools: &Tools) -> Vec<Assumption> {
+    pub(in crate::manifests::render) fn list_stand_in_chart_assumptions(
+        &self,
+        tools: &RenderTools,
+    ) -> Vec<RenderAssumption> {
         let mut assumptions = Vec::new();
         for (number, chart) in self.scan.copy.charts.iter().enumerate() {
-            for assumption in chart.source.list_assumptions(tools) {
-                assumptions.push(Assumption { chart_number: Some(number), ..assumption });
+            for assumption in chart.source.list_stand_in_assumptions(tools) {
+                assumptions.push(RenderAssumption { chart_number: Some(number), ..assumption });
             }
         }
         assumptions
@@ -240,77 +274,92 @@ impl Overlay {
 
     /// Reads the overlay's resources, patches and values into an `Origin`, which traces findings in the build back to
     /// the user's files.
-    pub(in crate::manifests::render) fn origin(&self) -> Origin {
-        let mut origin = Origin::new(self.anchor.clone());
-        origin.charts =
-            self.scan.copy.charts.iter().map(|chart| chart.to_invocation().origin(chart.locate())).collect();
-        if let Some(Deployer { options, file, .. }) = &self.deployer {
-            add_fields(
+    pub(in crate::manifests::render) fn build_rendering_origin(&self) -> RenderingOrigin {
+        let mut origin = RenderingOrigin::new(self.location.clone());
+        origin.charts = self
+            .scan
+            .copy
+            .charts
+            .iter()
+            .map(|chart| chart.to_helm_invocation().build_rendering_origin(chart.locate_in_kustomization()))
+            .collect();
+        if let Some(FolderDeployer { options, file, .. }) = &self.deployer {
+            add_kustomization_fields_to_origin(
                 &mut origin,
                 options,
-                &Input {
+                &KustomizeInput {
                     file: file.clone(),
-                    role: Role::Patch,
+                    role: InputRole::Patch,
                     namespace: String::new(),
-                    owner: self.folder.real.clone(),
+                    kustomization_folder: self.folder.canonical.clone(),
                 },
             );
-            origin.values.extend(options.below("postBuild/substitute"));
+            origin.values.extend(options.subtree_at_path("postBuild/substitute"));
         }
         for input in &self.scan.inputs {
             match input.role {
-                Role::Kustomization => {
-                    for fields in Layer::of_file(&input.file) {
-                        add_fields(&mut origin, &fields, input);
+                InputRole::Kustomization => {
+                    for fields in YamlLayer::read_documents(&input.file) {
+                        add_kustomization_fields_to_origin(&mut origin, &fields, input);
                     }
                 }
-                Role::Resource | Role::Patch => add_documents(&mut origin, Layer::of_file(&input.file), input),
-                Role::Text => origin.texts.push(input.file.clone()),
-                Role::Values | Role::Plugin | Role::Other => {}
+                InputRole::Resource | InputRole::Patch => {
+                    add_documents_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input)
+                }
+                InputRole::ConfigMapFile => origin.generator_files.push(input.file.clone()),
+                InputRole::Values | InputRole::Plugin | InputRole::Other => {}
             }
         }
         origin
     }
 }
 
-fn scan_deployed(deployer: &Deployer, generated_resources: &[String], drafts: Drafts) -> Scan {
-    let mut fields = deployer.fields();
+fn scan_with_deployer_options(
+    deployer: &FolderDeployer,
+    generated_resources: &[String],
+    drafts: DraftFiles,
+) -> KustomizationScan {
+    let mut fields = deployer.kustomization_fields();
     if !generated_resources.is_empty() {
         fields.insert("resources".to_owned(), generated_resources.into());
     }
-    Scan::of_folder(&deployer.folder, fields, drafts)
+    KustomizationScan::from_folder(&deployer.folder, fields, drafts)
 }
 
 /// Adds the inline patches, images, replicas and ConfigMap generators of a kustomization to `origin`.
-fn add_fields(origin: &mut Origin, fields: &Layer, input: &Input) {
+fn add_kustomization_fields_to_origin(origin: &mut RenderingOrigin, fields: &YamlLayer, input: &KustomizeInput) {
     for field in ["patchesJson6902", "patches", "patchesStrategicMerge"] {
-        for patch in fields.items(field).into_iter().rev() {
-            add_documents(origin, patch.below("patch").unwrap_or(patch).embedded(), input);
+        for patch in fields.list_items_at(field).into_iter().rev() {
+            add_documents_to_origin(
+                origin,
+                patch.subtree_at_path("patch").unwrap_or(patch).parse_embedded_yaml(),
+                input,
+            );
         }
     }
     for field in ["images", "replicas", "configMapGenerator"] {
-        origin.values.extend(fields.below(field).map(|value| value.assigned_to(field, '/')));
+        origin.values.extend(fields.subtree_at_path(field).map(|value| value.with_target_path(field, '/')));
     }
 }
 
-fn add_documents(origin: &mut Origin, documents: Vec<Layer>, input: &Input) {
+fn add_documents_to_origin(origin: &mut RenderingOrigin, documents: Vec<YamlLayer>, input: &KustomizeInput) {
     for layer in documents.into_iter().rev() {
         if layer.value.get("op").is_some() {
-            origin
-                .values
-                .extend(layer.below("value").map(|value| value.assigned_to(text_at(&layer.value, "/path"), '/')));
+            origin.values.extend(
+                layer.subtree_at_path("value").map(|value| value.with_target_path(text_at(&layer.value, "/path"), '/')),
+            );
             continue;
         }
         let mut name = ObjectRef::of(&layer.value);
         if !input.namespace.is_empty() {
             name.namespace.clone_from(&input.namespace);
         }
-        origin.objects.push(SourceObject { layer, name, is_patch: input.role != Role::Resource });
+        origin.objects.push(SourceObject { layer, name, is_patch: input.role != InputRole::Resource });
     }
 }
 
 /// Returns the path below `copy_root` that mirrors an absolute path. Relative references then resolve to the same files
 /// in the copy as in the original.
-fn mirror(copy_root: &Path, path: &Path) -> PathBuf {
+fn map_path_into_copy(copy_root: &Path, path: &Path) -> PathBuf {
     copy_root.join(path.components().filter(|component| matches!(component, Component::Normal(_))).collect::<PathBuf>())
 }

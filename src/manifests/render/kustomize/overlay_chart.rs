@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::kustomization::Drafts;
-use super::overlay::Overlay;
-use crate::manifests::document::CHART_NUMBER;
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::tools::command::Tools;
-use crate::manifests::render::trace::origin::Origin;
+use super::kustomization::DraftFiles;
+use super::overlay::KustomizeOverlay;
+use crate::manifests::document::CHART_NUMBER_PREFIX;
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::tools::command::RenderTools;
+use crate::manifests::render::trace::origin::RenderingOrigin;
 use crate::manifests::set::ManifestSet;
 
 /// The kinds of objects outside the chart that the fixes for the chart's Redis server depend on.
@@ -16,9 +16,9 @@ const SUPPORTING_KINDS: [&str; 6] =
     ["ConfigMap", "LimitRange", "PersistentVolumeClaim", "ResourceQuota", "Secret", "Service"];
 
 pub(crate) struct OverlayChart {
-    pub(crate) overlay: Arc<Overlay>,
+    pub(crate) overlay: Arc<KustomizeOverlay>,
     pub(crate) number: usize,
-    pub(crate) kustomization: Named,
+    pub(crate) kustomization: ReadablePath,
     /// The path of keys to the entry's `valuesInline` in the kustomization file.
     pub(crate) inline_keys: Vec<String>,
     /// True if the entry names a chart repository, in which case a chart on disk is a download and not the user's own.
@@ -29,17 +29,23 @@ pub(crate) struct OverlayChart {
 impl OverlayChart {
     /// Builds the whole overlay, so that its patches apply, and returns the objects of this chart with the objects that
     /// they depend on.
-    pub(crate) fn render(&self, tools: &Tools, drafts: Drafts, origin: Origin) -> Result<ManifestSet, Obstacle> {
-        let build = self.overlay.with_drafts(drafts).build(tools)?.text;
-        let relevant: String = build.split_inclusive("\n---\n").filter(|document| self.needs(document)).collect();
-        let mut set = ManifestSet::of_rendering(&relevant, origin, self.namespace.as_deref());
-        set.assumptions = self.overlay.list_stand_ins(tools);
+    pub(crate) fn build_overlay_and_keep_chart_objects(
+        &self,
+        tools: &RenderTools,
+        drafts: DraftFiles,
+        origin: RenderingOrigin,
+    ) -> Result<ManifestSet, RenderError> {
+        let build = self.overlay.rescan_with_draft_files(drafts).build_and_substitute_variables(tools)?.text;
+        let relevant: String =
+            build.split_inclusive("\n---\n").filter(|document| self.is_document_relevant_to_chart(document)).collect();
+        let mut set = ManifestSet::from_rendered_output(&relevant, origin, self.namespace.as_deref());
+        set.assumptions = self.overlay.list_stand_in_chart_assumptions(tools);
         Ok(set)
     }
 
-    fn needs(&self, document: &str) -> bool {
+    fn is_document_relevant_to_chart(&self, document: &str) -> bool {
         let find = |start: &str| document.lines().find_map(|line| line.strip_prefix(start));
-        match find(CHART_NUMBER) {
+        match find(CHART_NUMBER_PREFIX) {
             Some(number) => number.parse() == Ok(self.number),
             None => find("kind: ").is_some_and(|kind| SUPPORTING_KINDS.contains(&kind)),
         }

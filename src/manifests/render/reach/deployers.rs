@@ -4,25 +4,30 @@
 use std::path::Path;
 
 use super::files::ChangedFiles;
-use crate::manifests::document::Document;
-use crate::manifests::render::gitops::owners::Owners;
+use crate::manifests::document::ManifestDocument;
+use crate::manifests::render::gitops::owners::DeployingObjects;
 use crate::manifests::set::ManifestSet;
 
 impl ChangedFiles {
     /// Formats the chains of GitOps objects that deploy `document` as a string for comparisons. File paths are added if
     /// the object names are ambiguous.
-    pub(crate) fn name_place(&self, owners: &Owners, document: &Document, set: &ManifestSet) -> String {
+    pub(crate) fn format_deployer_chains(
+        &self,
+        owners: &DeployingObjects,
+        document: &ManifestDocument,
+        set: &ManifestSet,
+    ) -> String {
         let mut chain_names = Vec::new();
-        for chain in owners.list_chains(set, &document.file) {
+        for chain in owners.list_deployment_chains(set, &document.file) {
             let mut parts = Vec::new();
             for owner in &chain {
                 parts.push(format!("{} {}", owner.document.name, owner.object()["spec"]["destination"]));
             }
-            if let Some(top) = chain.last().filter(|top| owners.list_namesakes(**top).len() > 1) {
-                parts.push(self.shorten(Path::new(&*top.document.file)));
+            if let Some(top) = chain.last().filter(|top| owners.list_with_same_kind_and_name(**top).len() > 1) {
+                parts.push(self.format_relative_to_checkout(Path::new(&*top.document.file)));
             }
             if chain.is_empty() || document.name.namespace.is_empty() {
-                parts.push(self.shorten(Path::new(&*document.file)));
+                parts.push(self.format_relative_to_checkout(Path::new(&*document.file)));
             }
             chain_names.push(parts.join(" "));
         }

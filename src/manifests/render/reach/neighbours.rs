@@ -7,13 +7,13 @@ use std::path::PathBuf;
 
 use crate::engine::IGNORE;
 use crate::kubernetes::{NamedClient, string_in_map};
-use crate::manifests::boundary::Boundary;
-use crate::manifests::purposes::add_clients;
-use crate::manifests::render::gitops::fields::list_unapplied;
-use crate::manifests::render::gitops::ignores::{KINDS, list_deployed_folders};
-use crate::manifests::render::helm::job::Job;
+use crate::manifests::boundary::PathBoundary;
+use crate::manifests::purposes::index_redis_clients;
+use crate::manifests::render::gitops::fields::list_unapplied_fields;
+use crate::manifests::render::gitops::ignores::{DEPLOYING_KINDS, list_deployed_folders};
+use crate::manifests::render::helm::job::HelmJob;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
-use crate::manifests::render::trace::origin::layer_of;
+use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::RepositoryPurposes;
 use crate::purpose::PURPOSE;
@@ -21,9 +21,9 @@ use crate::purpose::PURPOSE;
 /// The facts of one checkout that can affect workloads in other manifest sets. They are stored as text, so that two
 /// checkouts can be compared.
 #[derive(Default)]
-pub(crate) struct SharedFacts {
+pub(crate) struct CrossSetFacts {
     /// The namespaces that contain both a Redis workload and an object that a change affects.
-    servers: BTreeSet<String>,
+    affected_server_namespaces: BTreeSet<String>,
     /// For each namespace, the clients of its Services, its PersistentVolumeClaims and its Namespace object, as text.
     by_namespace: BTreeMap<String, Vec<String>>,
     /// For each Redis proxy, the namespace of the proxy and the namespace of its server.
@@ -32,34 +32,34 @@ pub(crate) struct SharedFacts {
     /// unknown ways.
     deployers: BTreeSet<String>,
     /// The folders that the objects in `deployers` deploy.
-    pub(crate) folders: Vec<PathBuf>,
+    pub(crate) deployed_folders: Vec<PathBuf>,
 }
 
 /// The selection of Helm releases that are rendered although no change affects them.
-pub(crate) enum Neighbours {
+pub(crate) enum RelatedReleases {
     All,
     OfNamespaces(BTreeSet<String>),
 }
 
-impl SharedFacts {
+impl CrossSetFacts {
     /// Adds the facts of a manifest set. If `is_compared` is false there is no second checkout, and only the objects
     /// that a change affects count.
-    pub(crate) fn add(&mut self, set: &ManifestSet, is_compared: bool, boundary: &Boundary) {
-        let reached = set.documents().iter().filter(|document| document.is_reached);
+    pub(crate) fn add_manifest_set(&mut self, set: &ManifestSet, is_compared: bool, boundary: &PathBoundary) {
+        let reached = set.documents().iter().filter(|document| document.is_affected_by_change);
         let reached: BTreeSet<&String> = reached.map(|document| &document.name.namespace).collect();
         if !reached.is_empty() {
-            let namespaces = set.workloads().into_iter().map(|workload| workload.name().namespace.clone());
-            self.servers.extend(namespaces.filter(|namespace| reached.contains(namespace)));
+            let namespaces = set.redis_workloads().into_iter().map(|workload| workload.name().namespace.clone());
+            self.affected_server_namespaces.extend(namespaces.filter(|namespace| reached.contains(namespace)));
         }
         let mut repository = RepositoryPurposes::default();
-        add_clients(&mut repository, set);
+        index_redis_clients(&mut repository, set);
         for (service, summaries) in repository.clients {
             for summary in summaries {
                 let client = NamedClient::from_workload_or_summary(&summary);
                 if client.client.proxy.is_some() {
                     self.proxies.push([client.name.namespace.clone(), service.namespace.clone()]);
                 }
-                if is_compared || is_reached_client(&client, set) {
+                if is_compared || is_client_affected_by_change(&client, set) {
                     let fact = format!("{} {summary}", service.defined_at.is_some());
                     self.by_namespace.entry(service.namespace.clone()).or_default().push(fact);
                 }
@@ -67,38 +67,46 @@ impl SharedFacts {
         }
         if is_compared {
             for claim in set.documents_of_kind("PersistentVolumeClaim") {
-                self.by_namespace.entry(claim.name.namespace.clone()).or_default().push(claim.peek().to_string());
+                self.by_namespace
+                    .entry(claim.name.namespace.clone())
+                    .or_default()
+                    .push(claim.load_object_without_caching().to_string());
             }
         }
-        for document in set.documents_of_kind("Namespace").filter(|document| is_compared || document.is_reached) {
-            self.by_namespace.entry(document.name.name.clone()).or_default().push(document.value().to_string());
+        for document in
+            set.documents_of_kind("Namespace").filter(|document| is_compared || document.is_affected_by_change)
+        {
+            self.by_namespace.entry(document.name.name.clone()).or_default().push(document.load_object().to_string());
         }
-        for document in KINDS
+        for document in DEPLOYING_KINDS
             .iter()
             .flat_map(|kind| set.documents_of_kind(kind))
-            .filter(|document| is_compared || document.is_reached)
+            .filter(|document| is_compared || document.is_affected_by_change)
         {
-            let object = document.value();
+            let object = document.load_object();
             let is_annotated =
                 [PURPOSE, IGNORE].iter().any(|key| string_in_map(object, "/metadata/annotations", key).is_some());
-            if is_annotated || !list_unapplied(object).is_empty() {
-                for folder in
-                    list_deployed_folders(document, &layer_of(document, set.origin()), &document.file, boundary)
-                {
+            if is_annotated || !list_unapplied_fields(object).is_empty() {
+                for folder in list_deployed_folders(
+                    document,
+                    &layer_from_document(document, set.origin()),
+                    &document.file,
+                    boundary,
+                ) {
                     self.deployers.insert(object.to_string());
-                    self.folders.push(folder);
+                    self.deployed_folders.push(folder);
                 }
             }
         }
     }
 }
 
-impl Neighbours {
-    pub(crate) fn between(first: &SharedFacts, second: &SharedFacts) -> Self {
+impl RelatedReleases {
+    pub(crate) fn from_differing_facts(first: &CrossSetFacts, second: &CrossSetFacts) -> Self {
         if first.deployers != second.deployers {
             return Self::All;
         }
-        let mut namespaces = &first.servers | &second.servers;
+        let mut namespaces = &first.affected_server_namespaces | &second.affected_server_namespaces;
         let known_namespaces = first.by_namespace.keys().chain(second.by_namespace.keys());
         namespaces.extend(
             known_namespaces.filter(|name| first.by_namespace.get(*name) != second.by_namespace.get(*name)).cloned(),
@@ -110,17 +118,18 @@ impl Neighbours {
         Self::OfNamespaces(namespaces)
     }
 
-    pub(in crate::manifests::render) fn has(&self, job: &Job) -> bool {
+    pub(in crate::manifests::render) fn includes_job(&self, job: &HelmJob) -> bool {
         let Self::OfNamespaces(namespaces) = self else { return true };
         if namespaces.is_empty() {
             return false;
         }
         let Ok(invocation) = &job.release.invocation else { return false };
-        let mut texts = vec![invocation.namespace.clone(), invocation.release.clone(), invocation.read_values()];
-        for folder in invocation.local_chart().iter().flat_map(|chart| chart.list_local_folders()) {
+        let mut texts =
+            vec![invocation.namespace.clone(), invocation.release.clone(), invocation.read_values_as_text()];
+        for folder in invocation.local_chart().iter().flat_map(|chart| chart.list_own_and_local_dependency_folders()) {
             let chart_files =
-                ChartFiles::list(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;
-            texts.extend(chart_files.iter().filter_map(|chart_file| chart_file.file.read()));
+                ChartFiles::list_in_chart(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;
+            texts.extend(chart_files.iter().filter_map(|chart_file| chart_file.file.read_text()));
         }
         // A template may build a name such as `shop-prod` from its parts, so each part is searched for separately.
         let is_named = |word: &str| texts.iter().any(|text| text.contains(word));
@@ -129,7 +138,9 @@ impl Neighbours {
 }
 
 /// Returns true if a change affects a Redis client, or a ConfigMap from which the client gets a server's address.
-pub(super) fn is_reached_client(client: &NamedClient, set: &ManifestSet) -> bool {
+pub(super) fn is_client_affected_by_change(client: &NamedClient, set: &ManifestSet) -> bool {
     let mentioning_objects = client.client.mentions.iter().map(|mention| client.place_of_host_mention(mention).object);
-    mentioning_objects.chain([client.name.clone()]).any(|name| set.named(&name).any(|document| document.is_reached))
+    mentioning_objects
+        .chain([client.name.clone()])
+        .any(|name| set.documents_named(&name).any(|document| document.is_affected_by_change))
 }

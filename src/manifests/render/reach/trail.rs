@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 /// The `ChangeStatus::identity` strings of all charts, releases and overlays of one checkout.
-pub(crate) type Identities = BTreeSet<String>;
+pub(crate) type InputIdentities = BTreeSet<String>;
 
 #[derive(Clone, Default)]
-pub(crate) struct Trail {
+pub(crate) struct ChangeStatus {
     /// True if the chart, release or overlay reads a changed file.
     pub(crate) is_changed: bool,
     /// A text of everything besides file contents that the rendering depends on, such as inline values, the chart
@@ -14,10 +14,10 @@ pub(crate) struct Trail {
     pub(crate) identity: String,
 }
 
-impl Trail {
+impl ChangeStatus {
     /// Returns true if the input reads a changed file, or if the other checkout has no input with the same identity.
     /// `other_checkout` is `None` if no checkouts are compared.
-    pub(crate) fn is_reached(&self, other_checkout: Option<&Identities>) -> bool {
+    pub(crate) fn is_affected_by_change(&self, other_checkout: Option<&InputIdentities>) -> bool {
         self.is_changed || other_checkout.is_some_and(|other_checkout| !other_checkout.contains(&self.identity))
     }
 }

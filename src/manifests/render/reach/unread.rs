@@ -5,22 +5,23 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::files::{ChangedFiles, is_prose};
-use crate::manifests::boundary::find_repository;
-use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of, has_ending};
+use super::files::{ChangedFiles, is_documentation_file};
+use crate::manifests::boundary::find_repository_root;
+use crate::manifests::files::{CHART, KUSTOMIZATIONS, has_extension, parent_folder};
 use crate::manifests::read_bounded::read_file;
-use crate::manifests::render::sources::paths::normalize;
+use crate::manifests::render::sources::paths::normalize_path;
 
 /// The file extensions, grouped by language, of files that may import each other from any folder.
-const LANGUAGES: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];
+const IMPORTING_LANGUAGE_EXTENSIONS: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];
 /// The extensions of files that may contain values or variables for a deployment tool.
-const PARAMETERS: [&str; 10] = ["conf", "env", "gotmpl", "hcl", "json", "tf", "tfvars", "tpl", "yaml", "yml"];
+const PARAMETER_FILE_EXTENSIONS: [&str; 10] =
+    ["conf", "env", "gotmpl", "hcl", "json", "tf", "tfvars", "tpl", "yaml", "yml"];
 /// The name prefixes of files that configure the build of a program, and not its deployment.
-const OF_BUILDS: [&str; 8] =
+const BUILD_FILE_PREFIXES: [&str; 8] =
     ["composer.", "docker-compose.", "mkdocs.", "package-lock.", "package.json", "pnpm-", "renovate.json", "tsconfig."];
 
 /// A path that a word in a text may refer to.
-struct NamedPath {
+struct MentionedPath {
     path: PathBuf,
     /// True if the path is only a prefix, because a placeholder or a concatenation follows in the middle of a name.
     is_cut: bool,
@@ -28,69 +29,81 @@ struct NamedPath {
 
 impl ChangedFiles {
     /// Like [`Self::affects_tool_file`], but treats the canonical paths in `unrelated` as unchanged.
-    pub(crate) fn reach_tool_without(&self, file: &Path, unrelated: &BTreeSet<PathBuf>) -> bool {
-        self.has(file) || Self::named(self.list() - unrelated).reach_tool(file)
+    pub(crate) fn affects_tool_file_ignoring(&self, file: &Path, unrelated: &BTreeSet<PathBuf>) -> bool {
+        self.is_path_changed(file) || Self::from_paths(self.list_changed_paths() - unrelated).affects_tool_file(file)
     }
 
     /// Returns true if the file of a tool such as helmfile or Terraform has changed, or any file that it may read or be
     /// included by.
-    pub(crate) fn reach_tool(&self, file: &Path) -> bool {
+    pub(crate) fn affects_tool_file(&self, file: &Path) -> bool {
         let Ok(canonical_path) = fs::canonicalize(file) else { return true };
-        let folder = folder_of(&canonical_path);
-        if self.has(file) || self.reach_paths_in(&read(&canonical_path), &folder) || self.reach_parameters(&folder) {
+        let folder = parent_folder(&canonical_path);
+        if self.is_path_changed(file)
+            || self.affects_paths_mentioned_in(&read_text_or_empty(&canonical_path), &folder)
+            || self.affects_values_files_below(&folder)
+        {
             return true;
         }
-        self.list().iter().any(|changed| {
-            let is_alike = changed.extension() == canonical_path.extension() && !has_ending(changed, &["yaml", "yml"]);
+        self.list_changed_paths().iter().any(|changed| {
+            let is_alike =
+                changed.extension() == canonical_path.extension() && !has_extension(changed, &["yaml", "yml"]);
             let is_caller = || {
-                list_paths(&read(changed), &folder_of(changed))
+                list_mentioned_paths(&read_text_or_empty(changed), &parent_folder(changed))
                     .iter()
                     .any(|named| canonical_path.starts_with(&named.path))
             };
-            LANGUAGES.iter().any(|endings| has_ending(changed, endings) && has_ending(&canonical_path, endings))
-                || (is_alike && folder_of(changed) == folder)
-                || ((is_alike || is_parameters(changed)) && is_caller())
+            IMPORTING_LANGUAGE_EXTENSIONS
+                .iter()
+                .any(|endings| has_extension(changed, endings) && has_extension(&canonical_path, endings))
+                || (is_alike && parent_folder(changed) == folder)
+                || ((is_alike || may_be_values_or_variables_file(changed)) && is_caller())
         })
     }
 
     /// Returns true if `text` mentions the path of a changed file, or a prefix of that path. `folder` is the canonical
     /// folder of the file that contains `text`.
-    pub(super) fn reach_paths_in(&self, text: &str, folder: &Path) -> bool {
-        let paths = list_paths(text, folder);
-        self.list().iter().any(|changed| {
-            paths.iter().any(|NamedPath { path, is_cut }| {
+    pub(super) fn affects_paths_mentioned_in(&self, text: &str, folder: &Path) -> bool {
+        let paths = list_mentioned_paths(text, folder);
+        self.list_changed_paths().iter().any(|changed| {
+            paths.iter().any(|MentionedPath { path, is_cut }| {
                 let is_start = changed.starts_with(path)
                     || (*is_cut && changed.to_string_lossy().starts_with(&*path.to_string_lossy()));
-                changed == path || (is_start && !is_prose(changed))
+                changed == path || (is_start && !is_documentation_file(changed))
             })
         })
     }
 
     /// Returns true if any file other than documentation has changed in these canonical folders.
-    pub(crate) fn reach_folders(&self, folders: &[PathBuf]) -> bool {
-        self.list().iter().any(|changed| !is_prose(changed) && folders.iter().any(|folder| changed.starts_with(folder)))
+    pub(crate) fn affects_any_folder(&self, folders: &[PathBuf]) -> bool {
+        self.list_changed_paths()
+            .iter()
+            .any(|changed| !is_documentation_file(changed) && folders.iter().any(|folder| changed.starts_with(folder)))
     }
 
     /// Returns true if a changed file below a canonical folder may contain values or variables.
-    pub(super) fn reach_parameters(&self, folder: &Path) -> bool {
-        self.list().iter().any(|changed| changed.starts_with(folder) && is_parameters(changed))
+    pub(super) fn affects_values_files_below(&self, folder: &Path) -> bool {
+        self.list_changed_paths()
+            .iter()
+            .any(|changed| changed.starts_with(folder) && may_be_values_or_variables_file(changed))
     }
 }
 
-fn is_parameters(file: &Path) -> bool {
-    let is_manifest =
-        || has_ending(file, &["yaml", "yml"]) && read(file).lines().any(|line| line.starts_with("apiVersion:"));
+fn may_be_values_or_variables_file(file: &Path) -> bool {
+    let is_manifest = || {
+        has_extension(file, &["yaml", "yml"])
+            && read_text_or_empty(file).lines().any(|line| line.starts_with("apiVersion:"))
+    };
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    has_ending(file, &PARAMETERS)
-        && !OF_BUILDS.iter().any(|start| name.starts_with(start))
+    has_extension(file, &PARAMETER_FILE_EXTENSIONS)
+        && !BUILD_FILE_PREFIXES.iter().any(|start| name.starts_with(start))
         && !KUSTOMIZATIONS.iter().any(|name| file.ends_with(name))
         && !file.ancestors().any(|folder| folder.join(CHART).is_file())
         && !is_manifest()
 }
 
 /// Lists the paths that the words of `text` may refer to, both relative to `folder` and to the repository root.
-fn list_paths(text: &str, folder: &Path) -> Vec<NamedPath> {
-    let repository_root = find_repository(folder).unwrap_or(folder);
+fn list_mentioned_paths(text: &str, folder: &Path) -> Vec<MentionedPath> {
+    let repository_root = find_repository_root(folder).unwrap_or(folder);
     let mut paths = Vec::new();
     // ytt writes its code in comments.
     let is_comment = |line: &str| line.starts_with("//") || (line.starts_with('#') && !line.starts_with("#@"));
@@ -104,7 +117,8 @@ fn list_paths(text: &str, folder: &Path) -> Vec<NamedPath> {
         if word.contains(['/', '.']) {
             let path = path.trim_matches(['/', '$']);
             paths.extend(
-                [folder, repository_root].map(|start| NamedPath { path: normalize(&start.join(path)), is_cut }),
+                [folder, repository_root]
+                    .map(|start| MentionedPath { path: normalize_path(&start.join(path)), is_cut }),
             );
         }
     }
@@ -112,7 +126,7 @@ fn list_paths(text: &str, folder: &Path) -> Vec<NamedPath> {
     paths
 }
 
-fn read(file: &Path) -> String {
+fn read_text_or_empty(file: &Path) -> String {
     let bytes = if file.is_file() { read_file(file).unwrap_or_default() } else { Vec::new() };
     String::from_utf8_lossy(&bytes).into_owned()
 }
@@ -131,8 +145,8 @@ mod tests {
             ("values/web.yaml", false),
             ("modules/kv2/main.tf", false),
         ] {
-            let changed = ChangedFiles::named([Path::new("/absent").join(file)].into());
-            assert_eq!(changed.reach_paths_in(text, Path::new("/absent/live")), is_reached, "{file}");
+            let changed = ChangedFiles::from_paths([Path::new("/absent").join(file)].into());
+            assert_eq!(changed.affects_paths_mentioned_in(text, Path::new("/absent/live")), is_reached, "{file}");
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::neighbours::is_reached_client;
+use super::neighbours::is_client_affected_by_change;
 use crate::engine::{Judged, list_all_service_names};
 use crate::kubernetes::{NamedClient, format_service_key};
 use crate::manifests::render::project::Project;
@@ -11,7 +11,7 @@ use crate::manifests::workload::ManifestWorkload;
 use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 
-pub(crate) struct ReachedWorkloads<'a> {
+pub(crate) struct AffectedWorkloads<'a> {
     policies: &'a Policies,
     /// The names of the Namespaces that a change affects; empty unless a policy selects by namespace labels.
     namespaces: BTreeSet<&'a str>,
@@ -19,22 +19,22 @@ pub(crate) struct ReachedWorkloads<'a> {
     services: BTreeSet<String>,
 }
 
-impl<'a> ReachedWorkloads<'a> {
+impl<'a> AffectedWorkloads<'a> {
     /// Returns `None` unless the report is limited to the files of `--changed`.
     pub(crate) fn new(project: &'a Project, policies: &'a Policies) -> Option<Self> {
-        if !project.is_narrowed {
+        if !project.is_limited_to_changed {
             return None;
         }
         let mut reached = Self { policies, namespaces: BTreeSet::new(), services: BTreeSet::new() };
-        for set in project.sets() {
+        for set in project.manifest_sets() {
             let namespaces = set
                 .documents_of_kind("Namespace")
-                .filter(|document| document.is_reached && policies.needs_namespaces());
+                .filter(|document| document.is_affected_by_change && policies.needs_namespaces());
             reached.namespaces.extend(namespaces.map(|document| document.name.name.as_str()));
-            for (service, summaries) in set.clients() {
+            for (service, summaries) in set.client_index() {
                 if summaries
                     .iter()
-                    .any(|summary| is_reached_client(&NamedClient::from_workload_or_summary(summary), set))
+                    .any(|summary| is_client_affected_by_change(&NamedClient::from_workload_or_summary(summary), set))
                 {
                     reached.services.insert(service.clone());
                 }
@@ -43,41 +43,45 @@ impl<'a> ReachedWorkloads<'a> {
         Some(reached)
     }
 
-    pub(crate) fn has(&self, workload: &ManifestWorkload) -> bool {
-        self.has_whole(workload) || workload.judge(self.policies).iter().any(self.choose_findings(workload))
+    pub(crate) fn should_report_workload(&self, workload: &ManifestWorkload) -> bool {
+        self.should_report_all_findings(workload)
+            || workload.judge(self.policies).iter().any(self.make_finding_filter(workload))
     }
 
     /// Returns a predicate that is true for the findings of `workload` that `--changed` reports.
-    pub(crate) fn choose_findings(&self, workload: &ManifestWorkload) -> impl Fn(&Judged) -> bool {
-        let (is_whole, findings_as_cache) = (self.has_whole(workload), self.judge_without_client(workload));
+    pub(crate) fn make_finding_filter(&self, workload: &ManifestWorkload) -> impl Fn(&Judged) -> bool {
+        let (is_whole, findings_as_cache) =
+            (self.should_report_all_findings(workload), self.finding_fingerprints_if_purpose_were_cache(workload));
         move |Judged { finding, .. }: &Judged| {
             let mut places = finding.related.iter().map(|related| &related.place).chain([&finding.at]);
             is_whole
-                || places.any(|place| workload.find_document(&place.object).is_some_and(|document| document.is_reached))
+                || places.any(|place| {
+                    workload.find_document(&place.object).is_some_and(|document| document.is_affected_by_change)
+                })
                 || findings_as_cache.as_ref().is_some_and(|others| !others.contains(&finding.fingerprint()))
         }
     }
 
-    fn has_whole(&self, workload: &ManifestWorkload) -> bool {
+    fn should_report_all_findings(&self, workload: &ManifestWorkload) -> bool {
         let namespace = &workload.name().namespace;
-        workload.list_documents().iter().any(|document| document.is_reached)
+        workload.list_own_and_related_documents().iter().any(|document| document.is_affected_by_change)
             || workload
-                .set()
+                .manifest_set()
                 .documents_of_kind("LimitRange")
-                .any(|document| document.is_reached && document.name.namespace == *namespace)
+                .any(|document| document.is_affected_by_change && document.name.namespace == *namespace)
             || self.namespaces.contains(namespace.as_str())
     }
 
     /// Returns the fingerprints of the findings that the workload would have even as a cache; `None` unless its purpose
     /// may be inferred from a client that a change affects.
-    fn judge_without_client(&self, workload: &ManifestWorkload) -> Option<BTreeSet<String>> {
+    fn finding_fingerprints_if_purpose_were_cache(&self, workload: &ManifestWorkload) -> Option<BTreeSet<String>> {
         let services = list_all_service_names(&workload.workload, workload.object(), workload.inventory());
         let has_client =
             services.iter().any(|name| self.services.contains(&format_service_key(&workload.name().namespace, name)));
-        if !has_client || workload.purpose(self.policies)?.source != PurposeSource::Client {
+        if !has_client || workload.find_purpose(self.policies)?.source != PurposeSource::Client {
             return None;
         }
-        let purpose = KnownPurpose::declared(Purpose::Cache, PurposeSource::Settings);
+        let purpose = KnownPurpose::from_declaration(Purpose::Cache, PurposeSource::Settings);
         let declarations = vec![PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() }];
         let policies = self
             .policies

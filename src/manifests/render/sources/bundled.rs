@@ -3,12 +3,12 @@
 
 use serde_json::Value;
 
-use super::signs::{Sign, has_address, is_turned_off};
-use crate::manifests::render::helm::chart::{Chart, list_dependencies};
-use crate::manifests::render::kustomize::kustomization::{Role, Scan};
-use crate::manifests::render::trace::layer::Layer;
+use super::signs::{RedisLikelihood, has_server_address, is_redis_section_disabled};
+use crate::manifests::render::helm::chart::{LocalChart, list_dependencies};
+use crate::manifests::render::kustomize::kustomization::{InputRole, KustomizationScan};
+use crate::manifests::render::trace::layer::YamlLayer;
 
-const CHARTS: [&str; 22] = [
+const CHARTS_WITH_BUNDLED_REDIS: [&str; 22] = [
     "airflow",
     "appsmith",
     "argo-cd",
@@ -33,10 +33,10 @@ const CHARTS: [&str; 22] = [
     "zammad",
 ];
 /// The keys under which charts keep the values of a bundled Redis.
-const SECTIONS: [&str; 4] = ["redis", "valkey", "redis-cluster", "valkey-cluster"];
+const BUNDLED_REDIS_KEYS: [&str; 4] = ["redis", "valkey", "redis-cluster", "valkey-cluster"];
 
 /// Returns the chart name in a chart's address, such as `redis` in `https://charts.example/redis-17.3.8.tgz`.
-pub(crate) fn name_chart(chart_address: &str) -> &str {
+pub(crate) fn parse_chart_name(chart_address: &str) -> &str {
     let chart_address = chart_address.split('?').next().unwrap_or_default().trim_end_matches('/');
     let last = chart_address.rsplit(['/', '@']).find(|part| !part.starts_with("sha256:")).unwrap_or_default();
     let last = last.split(':').next().unwrap_or_default();
@@ -47,23 +47,24 @@ pub(crate) fn name_chart(chart_address: &str) -> &str {
 }
 
 /// Returns true if the chart at `chart_address` bundles a Redis that none of the `values` disables.
-pub(crate) fn bundles_server(chart_address: &str, values: &[Layer]) -> bool {
-    CHARTS.contains(&name_chart(chart_address)) && !values.iter().any(|layer| turns_off(&layer.value))
+pub(crate) fn has_enabled_bundled_redis(chart_address: &str, values: &[YamlLayer]) -> bool {
+    CHARTS_WITH_BUNDLED_REDIS.contains(&parse_chart_name(chart_address))
+        && !values.iter().any(|layer| disables_bundled_redis(&layer.value))
 }
 
 /// Returns true if a dependency of `chart` bundles a Redis that neither the defaults nor `values` disable.
-pub(crate) fn depends_on_bundle(chart: &Chart, values: &[Layer]) -> bool {
+pub(crate) fn has_dependency_with_bundled_redis(chart: &LocalChart, values: &[YamlLayer]) -> bool {
     for dependency in list_dependencies(chart) {
-        let (name, alias) = (dependency.text("name"), dependency.text("alias"));
-        if !CHARTS.contains(&name.as_str()) {
+        let (name, alias) = (dependency.scalar_text_at("name"), dependency.scalar_text_at("alias"));
+        if !CHARTS_WITH_BUNDLED_REDIS.contains(&name.as_str()) {
             continue;
         }
-        let defaults = read_defaults(chart);
+        let defaults = read_default_values(chart);
         let key = if alias.is_empty() { &name } else { &alias };
-        let dependency_values: Vec<Layer> =
-            defaults.iter().chain(values).filter_map(|layer| layer.below(key)).collect();
-        if bundles_server(&name, &dependency_values)
-            && !dependency_values.iter().any(|layer| is_turned_off(&layer.value))
+        let dependency_values: Vec<YamlLayer> =
+            defaults.iter().chain(values).filter_map(|layer| layer.subtree_at_path(key)).collect();
+        if has_enabled_bundled_redis(&name, &dependency_values)
+            && !dependency_values.iter().any(|layer| is_redis_section_disabled(&layer.value))
         {
             return true;
         }
@@ -72,35 +73,40 @@ pub(crate) fn depends_on_bundle(chart: &Chart, values: &[Layer]) -> bool {
 }
 
 /// Returns true if an overlay's `helmCharts` or remote bases bundle a Redis server, or if the chart values enable one.
-pub(crate) fn overlay_implies_server(scan: &Scan) -> bool {
-    if scan.remote.iter().any(|base| base_implies_server(base)) {
+pub(crate) fn overlay_likely_deploys_redis(scan: &KustomizationScan) -> bool {
+    if scan.remote.iter().any(|base| remote_base_bundles_redis(base)) {
         return true;
     }
-    let read = |role: Role| {
-        scan.inputs.iter().filter(move |input| input.role == role).flat_map(|input| Layer::of_file(&input.file))
+    let read = |role: InputRole| {
+        scan.inputs
+            .iter()
+            .filter(move |input| input.role == role)
+            .flat_map(|input| YamlLayer::read_documents(&input.file))
     };
-    let charts: Vec<Layer> = read(Role::Kustomization).flat_map(|fields| fields.items("helmCharts")).collect();
-    let values: Vec<Layer> =
-        read(Role::Values).chain(charts.iter().filter_map(|chart| chart.below("valuesInline"))).collect();
-    charts.iter().any(|chart| bundles_server(&chart.text("name"), &values))
-        || values.iter().any(|layer| Sign::of_values(&layer.value).is_likely())
+    let charts: Vec<YamlLayer> =
+        read(InputRole::Kustomization).flat_map(|fields| fields.list_items_at("helmCharts")).collect();
+    let values: Vec<YamlLayer> = read(InputRole::Values)
+        .chain(charts.iter().filter_map(|chart| chart.subtree_at_path("valuesInline")))
+        .collect();
+    charts.iter().any(|chart| has_enabled_bundled_redis(&chart.scalar_text_at("name"), &values))
+        || values.iter().any(|layer| RedisLikelihood::from_chart_values(&layer.value).is_server_likely())
 }
 
-pub(crate) fn base_implies_server(base_url: &str) -> bool {
+pub(crate) fn remote_base_bundles_redis(base_url: &str) -> bool {
     base_url.contains("argoproj/argo-cd/") && !base_url.contains("crds")
 }
 
 /// Returns true if `chart_name` is the name of a public chart that runs or bundles Redis.
-pub(crate) fn is_public_name(chart_name: &str) -> bool {
-    CHARTS.contains(&chart_name) || Sign::of_name(chart_name) == Sign::Server
+pub(crate) fn is_public_chart_with_redis(chart_name: &str) -> bool {
+    CHARTS_WITH_BUNDLED_REDIS.contains(&chart_name) || RedisLikelihood::from_name(chart_name) == RedisLikelihood::Server
 }
 
-pub(crate) fn read_defaults(chart: &Chart) -> Vec<Layer> {
-    chart.folder.join("values.yaml").map(|file| Layer::of_file(&file)).unwrap_or_default()
+pub(crate) fn read_default_values(chart: &LocalChart) -> Vec<YamlLayer> {
+    chart.folder.join_existing("values.yaml").map(|file| YamlLayer::read_documents(&file)).unwrap_or_default()
 }
 
 /// Returns true if chart values disable the bundled Redis, or configure an external Redis.
-pub(crate) fn turns_off(values: &Value) -> bool {
-    SECTIONS.iter().filter_map(|key| values.get(key)).any(is_turned_off)
-        || values.get("externalRedis").is_some_and(has_address)
+pub(crate) fn disables_bundled_redis(values: &Value) -> bool {
+    BUNDLED_REDIS_KEYS.iter().filter_map(|key| values.get(key)).any(is_redis_section_disabled)
+        || values.get("externalRedis").is_some_and(has_server_address)
 }

@@ -4,34 +4,34 @@
 //! The input is in lower case. It may be a template, so it is read line by line instead of being parsed.
 
 /// The kinds that only monitor a server. Their queries may mention `maxmemory`.
-const WATCHING_KINDS: [&str; 7] =
+const MONITORING_KINDS: [&str; 7] =
     ["grafanadashboard", "podmonitor", "prometheusrule", "servicemonitor", "vmpodscrape", "vmrule", "vmservicescrape"];
 /// The kinds for which the name `redis` is no evidence of a server, because clients of a managed Redis have such
 /// objects too.
-const PASSIVE_KINDS: [&str; 4] = ["configmap", "externalsecret", "sealedsecret", "secret"];
+const DATA_KINDS: [&str; 4] = ["configmap", "externalsecret", "sealedsecret", "secret"];
 /// Substrings of the YAML keys under which a `name` refers to data, such as a Secret, and not to a program.
-const PASSIVE_KEYS: [&str; 4] = ["configmap", "secret", "dashboard", "datasource"];
+const DATA_KEY_PARTS: [&str; 4] = ["configmap", "secret", "dashboard", "datasource"];
 
 /// Returns true for a document that is a dashboard, an alert or a scrape target.
-pub(crate) fn only_watches(document: &str) -> bool {
-    let kind = find_kind(document);
+pub(crate) fn is_monitoring_document(document: &str) -> bool {
+    let kind = find_single_kind(document);
     let is_json = document.trim_start().starts_with('{') && !document.contains("apiversion");
-    WATCHING_KINDS.contains(&kind) || (document.contains("\"panels\"") && (is_json || kind == "configmap"))
+    MONITORING_KINDS.contains(&kind) || (document.contains("\"panels\"") && (is_json || kind == "configmap"))
 }
 
 /// Tracks the parent keys of the current line while a YAML document is read line by line.
-pub(crate) struct Nesting<'a> {
-    is_passive_kind: bool,
+pub(crate) struct ParentKeyTracker<'a> {
+    is_data_kind: bool,
     /// The indentation and key of the current line and of each of its parents, outermost first.
     keys: Vec<(usize, &'a str)>,
 }
 
-impl<'a> Nesting<'a> {
+impl<'a> ParentKeyTracker<'a> {
     pub(crate) fn new(document: &str) -> Self {
-        Self { is_passive_kind: PASSIVE_KINDS.contains(&find_kind(document)), keys: Vec::new() }
+        Self { is_data_kind: DATA_KINDS.contains(&find_single_kind(document)), keys: Vec::new() }
     }
 
-    pub(crate) fn enter(&mut self, line: &'a str) {
+    pub(crate) fn advance_to_line(&mut self, line: &'a str) {
         let entry = line.trim_start_matches([' ', '-']);
         let Some((key, _)) = entry.split_once(':') else { return };
         let indentation = line.len() - entry.len();
@@ -40,14 +40,14 @@ impl<'a> Nesting<'a> {
     }
 
     /// Returns true if a `name` in the current line refers to data, such as a Secret, and not to a program.
-    pub(crate) fn names_data(&self) -> bool {
+    pub(crate) fn is_inside_secret_or_config_data(&self) -> bool {
         let mut nearest = self.keys.iter().rev().take(2);
-        self.is_passive_kind || nearest.any(|(_, key)| PASSIVE_KEYS.iter().any(|part| key.contains(part)))
+        self.is_data_kind || nearest.any(|(_, key)| DATA_KEY_PARTS.iter().any(|part| key.contains(part)))
     }
 }
 
 /// Returns the `kind` of a document; an empty string if there is no `kind`, or several as in a template.
-fn find_kind(document: &str) -> &str {
+fn find_single_kind(document: &str) -> &str {
     let mut kinds = document.lines().filter_map(|line| line.strip_prefix("kind:"));
     match (kinds.next(), kinds.next()) {
         (Some(kind), None) => kind.trim(),

@@ -3,12 +3,12 @@
 
 use serde_json::Value;
 
-use super::namesakes::{Nesting, only_watches};
+use super::namesakes::{ParentKeyTracker, is_monitoring_document};
 use crate::kubernetes::{ObjectRef, has_redis_keyword};
 
-const SERVERS: [&str; 4] = ["redis", "valkey", "keydb", "dragonfly"];
+const SERVER_NAMES: [&str; 4] = ["redis", "valkey", "keydb", "dragonfly"];
 /// Substrings of the names of programs that work with a Redis server but are not servers themselves.
-const COMPANIONS: [&str; 5] = ["operator", "exporter", "insight", "commander", "proxy"];
+const COMPANION_NAME_PARTS: [&str; 5] = ["operator", "exporter", "insight", "commander", "proxy"];
 const SERVER_WORDS: [&str; 6] =
     ["redis-server", "redis-sentinel", "valkey-server", "keydb-server", "maxmemory", "containerport: 6379"];
 /// The YAML keys whose value may be the name of a program.
@@ -19,13 +19,13 @@ const SERVER_KEYS: [&str; 7] = ["architecture", "image", "master", "persistence"
 const BUNDLE_KEYS: [&str; 8] =
     ["auth", "commonConfiguration", "metrics", "nodeSelector", "replicaCount", "statefulSet", "storage", "tolerations"];
 /// The keys besides `enabled` that switch a chart's own Redis server on or off.
-const SWITCHES: [&str; 3] = ["create", "deploy", "install"];
+const ENABLING_KEYS: [&str; 3] = ["create", "deploy", "install"];
 /// The keys of chart values that give a client the address of its server.
 const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostname", "hosts", "uri", "url"];
 
 /// The strength of the evidence for Redis, weakest first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Sign {
+pub(crate) enum RedisLikelihood {
     #[default]
     Absent,
     /// Only a comment or a number suggests Redis. The input is worth rendering, but a failure to render is ignored.
@@ -40,29 +40,29 @@ pub(crate) enum Sign {
     Server,
 }
 
-impl Sign {
+impl RedisLikelihood {
     pub(crate) fn from_text(text: &str) -> Self {
         let text = text.to_ascii_lowercase();
-        if !has_redis_keyword(text.as_bytes()) && !names_server(&text) {
+        if !has_redis_keyword(text.as_bytes()) && !contains_server_name(&text) {
             return Self::Absent;
         }
-        let documents = text.split("\n---").filter(|document| !only_watches(document));
-        documents.map(Self::of_document).fold(Self::Faint, Self::max)
+        let documents = text.split("\n---").filter(|document| !is_monitoring_document(document));
+        documents.map(Self::from_document).fold(Self::Faint, Self::max)
     }
 
-    fn of_document(document: &str) -> Self {
+    fn from_document(document: &str) -> Self {
         let mut likelihood = Self::Faint;
-        let mut parent_keys = Nesting::new(document);
+        let mut parent_keys = ParentKeyTracker::new(document);
         for indented in document.lines() {
             let line = indented.split(" #").next().unwrap_or_default().trim();
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            parent_keys.enter(indented);
-            if SERVER_WORDS.iter().any(|word| line.contains(word)) || names_program(line, &parent_keys) {
+            parent_keys.advance_to_line(indented);
+            if SERVER_WORDS.iter().any(|word| line.contains(word)) || line_names_redis_server(line, &parent_keys) {
                 return Self::Server;
             }
-            if names_server(line) {
+            if contains_server_name(line) {
                 likelihood = Self::Mention;
             }
         }
@@ -70,53 +70,59 @@ impl Sign {
     }
 
     /// Estimates the likelihood of Redis from the name or address of a chart or remote base.
-    pub(crate) fn of_name(name: &str) -> Self {
-        if is_server(&name.to_ascii_lowercase()) { Self::Server } else { Self::Absent }
+    pub(crate) fn from_name(name: &str) -> Self {
+        if is_redis_server_name(&name.to_ascii_lowercase()) { Self::Server } else { Self::Absent }
     }
 
     /// Estimates the likelihood of Redis from chart values, which may enable a bundled Redis or give a generic chart a
     /// Redis image.
-    pub(crate) fn of_values(values: &Value) -> Self {
-        Self::of_level(values, true)
+    pub(crate) fn from_chart_values(values: &Value) -> Self {
+        Self::from_nested_values(values, true)
     }
 
-    fn of_level(values: &Value, is_top_level: bool) -> Self {
+    fn from_nested_values(values: &Value, is_top_level: bool) -> Self {
         let mut likelihood = Self::Absent;
         for (key, value) in values.as_object().into_iter().flatten() {
             let key = key.to_ascii_lowercase();
-            let is_image = |image: &Value| image.as_str().is_some_and(|image| is_server(&image.to_ascii_lowercase()));
+            let is_image =
+                |image: &Value| image.as_str().is_some_and(|image| is_redis_server_name(&image.to_ascii_lowercase()));
             if matches!(key.as_str(), "image" | "repository") && is_image(value) {
                 return Self::Server;
             }
             if key == "image" && is_image(&value["name"]) {
                 likelihood = likelihood.max(Self::Implied);
             }
-            let is_section = is_server(&key) && !key.contains("external");
-            if value["enabled"] == false || (is_section && is_turned_off(value)) {
+            let is_section = is_redis_server_name(&key) && !key.contains("external");
+            if value["enabled"] == false || (is_section && is_redis_section_disabled(value)) {
                 continue;
             }
             if is_section {
-                likelihood = likelihood.max(Self::of_section(value, is_top_level));
+                likelihood = likelihood.max(Self::from_redis_values_section(value, is_top_level));
             }
-            likelihood = likelihood.max(Self::of_level(value, false));
+            likelihood = likelihood.max(Self::from_nested_values(value, false));
         }
-        values.as_array().into_iter().flatten().map(|item| Self::of_level(item, false)).fold(likelihood, Self::max)
+        values
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|item| Self::from_nested_values(item, false))
+            .fold(likelihood, Self::max)
     }
 
     /// Estimates the likelihood of a server from the values under a key such as `redis`, which may also configure a
     /// client.
-    fn of_section(section: &Value, is_top_level: bool) -> Self {
+    fn from_redis_values_section(section: &Value, is_top_level: bool) -> Self {
         // In a client's values, `master` is a name or an address.
         let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
-            Some(value) if value.is_object() => !has_address(value),
+            Some(value) if value.is_object() => !has_server_address(value),
             Some(_) => !["master", "primary", "replica"].contains(key),
             None => false,
         });
         let is_enabled = section["enabled"] == true;
-        let is_internal = SWITCHES.iter().any(|key| section[key] == true)
+        let is_internal = ENABLING_KEYS.iter().any(|key| section[key] == true)
             || section["type"] == "internal"
             || section["internal"]["enabled"] == true;
-        let is_client = has_address(section) && !is_internal;
+        let is_client = has_server_address(section) && !is_internal;
         if has_server_key || (is_enabled && !is_client) {
             Self::Server
         } else if is_enabled && is_top_level {
@@ -131,56 +137,60 @@ impl Sign {
     }
 
     /// Returns the likelihood raised for a chart that is known to bundle a Redis server.
-    pub(crate) fn with_bundle(self) -> Self {
+    pub(crate) fn raise_for_bundled_redis(self) -> Self {
         self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
     }
 
     /// Returns true if there is probably a server.
-    pub(crate) fn is_likely(self) -> bool {
+    pub(crate) fn is_server_likely(self) -> bool {
         matches!(self, Self::Implied | Self::ImpliedMention | Self::Server)
     }
 }
 
 /// Returns true if the values under a key such as `redis` disable the chart's own server.
-pub(crate) fn is_turned_off(section: &Value) -> bool {
-    SWITCHES.iter().chain(&["enabled"]).any(|key| section[key] == false)
+pub(crate) fn is_redis_section_disabled(section: &Value) -> bool {
+    ENABLING_KEYS.iter().chain(&["enabled"]).any(|key| section[key] == false)
         || section["type"] == "external"
         || section["external"] == true
         || section["external"]["enabled"] == true
 }
 
-pub(crate) fn has_address(section: &Value) -> bool {
+pub(crate) fn has_server_address(section: &Value) -> bool {
     ADDRESS_KEYS.iter().filter_map(|key| section.get(key)).any(|address| !address.is_null() && address != "")
 }
 
-fn names_server(text: &str) -> bool {
-    SERVERS.iter().any(|server| text.contains(server))
+fn contains_server_name(text: &str) -> bool {
+    SERVER_NAMES.iter().any(|server| text.contains(server))
 }
 
-pub(crate) fn is_server(name: &str) -> bool {
-    names_server(name) && !COMPANIONS.iter().any(|companion| name.contains(companion))
+pub(crate) fn is_redis_server_name(name: &str) -> bool {
+    contains_server_name(name) && !COMPANION_NAME_PARTS.iter().any(|companion| name.contains(companion))
 }
 
 /// Returns true if a line such as `image: redis:7` names a Redis server. A line in YAML flow style may have several
 /// keys.
-fn names_program(line: &str, parent_keys: &Nesting) -> bool {
+fn line_names_redis_server(line: &str, parent_keys: &ParentKeyTracker) -> bool {
     for entry in line.split([',', '{', '[']) {
         let Some((key, value)) = entry.split_once(':') else { continue };
         let key = key.trim_matches([' ', '-', '"']);
         let value = value.trim_matches([' ', '"', '\'', '}', ']']);
         // Clients have names such as `redis-password` and `REDIS_URL`.
-        let is_match =
-            if key == "name" { SERVERS.contains(&value) && !parent_keys.names_data() } else { is_server(value) };
+        let is_match = if key == "name" {
+            SERVER_NAMES.contains(&value) && !parent_keys.is_inside_secret_or_config_data()
+        } else {
+            is_redis_server_name(value)
+        };
         if is_match && NAMING_KEYS.contains(&key) {
             return true;
         }
     }
     // This also matches a templated image, such as `image: {{ .Values.image | default "redis:7" }}`.
-    line.split_once("image:").is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_server(image))
+    line.split_once("image:")
+        .is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_redis_server_name(image))
 }
 
 /// Returns true for the GitOps kinds that install a chart, define a chart's source, or patch the manifests of a folder.
-pub(crate) fn describes_release(name: &ObjectRef) -> bool {
+pub(crate) fn is_gitops_release_kind(name: &ObjectRef) -> bool {
     match name.group() {
         "helm.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" | "helm.fluxcd.io" | "helm.cattle.io" => true,
         "kustomize.toolkit.fluxcd.io" => name.kind == "Kustomization",
@@ -191,7 +201,7 @@ pub(crate) fn describes_release(name: &ObjectRef) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::Sign;
+    use super::RedisLikelihood;
 
     #[test]
     fn does_not_take_data_named_after_redis_for_a_server() {
@@ -205,7 +215,7 @@ mod tests {
             ("kind: ServiceMonitor\n---\nkind: Deployment\nmetadata:\n  name: redis", true),
             ("kind: ConfigMap\ndata:\n  redis.conf: maxmemory 1gb", true),
         ] {
-            assert_eq!(Sign::from_text(text).is_likely(), is_server, "{text}");
+            assert_eq!(RedisLikelihood::from_text(text).is_server_likely(), is_server, "{text}");
         }
     }
 }

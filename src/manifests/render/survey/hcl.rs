@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 const MAX_DEPTH: usize = 32;
 
 /// A top-level block of a Terraform file.
-pub(super) struct Block {
+pub(super) struct HclBlock {
     /// The block's type and labels, such as `resource`, `helm_release` and `cache`.
     pub(super) labels: Vec<String>,
     /// The 1-based number of the block's first line.
@@ -17,8 +17,8 @@ pub(super) struct Block {
     pub(super) heredocs: Vec<String>,
 }
 
-pub(super) fn read_blocks(text: &str) -> Vec<Block> {
-    let mut blocks: Vec<Block> = Vec::new();
+pub(super) fn parse_top_level_blocks(text: &str) -> Vec<HclBlock> {
+    let mut blocks: Vec<HclBlock> = Vec::new();
     let (mut depth, mut lines) = (0_usize, text.lines().enumerate());
     while let Some((index, written)) = lines.next() {
         let line = written.split(" #").next().unwrap_or_default().trim();
@@ -32,11 +32,11 @@ pub(super) fn read_blocks(text: &str) -> Vec<Block> {
             && let Some((head, _)) = line.split_once('{')
         {
             let labels = head.split_whitespace().map(|label| label.trim_matches('"').to_owned()).collect();
-            blocks.push(Block { labels, line: index + 1, lines: Vec::new(), heredocs: Vec::new() });
+            blocks.push(HclBlock { labels, line: index + 1, lines: Vec::new(), heredocs: Vec::new() });
         } else if let Some(block) = blocks.last_mut() {
             block.lines.push(line.to_owned());
             let marker = line.rsplit_once("<<").map(|(_, marker)| marker.trim_start_matches('-'));
-            if let Some(marker) = marker.filter(|marker| is_name(marker)) {
+            if let Some(marker) = marker.filter(|marker| is_identifier(marker)) {
                 let body = lines.by_ref().map(|(_, line)| line).take_while(|line| line.trim() != marker);
                 block.heredocs.push(body.collect::<Vec<_>>().join("\n"));
             }
@@ -46,13 +46,13 @@ pub(super) fn read_blocks(text: &str) -> Vec<Block> {
     blocks
 }
 
-fn is_name(text: &str) -> bool {
+fn is_identifier(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter))
 }
 
-impl Block {
+impl HclBlock {
     /// Returns the attributes and inner blocks as nested maps. An expression becomes a string with its source text.
-    pub(super) fn outline(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         let mut open: Vec<(String, Map<String, Value>)> = vec![(String::new(), Map::new())];
         // Maps that are written on one line are split into several lines first.
         let text = self.lines.join("\n").replace("{ ", "{\n").replace(" }", "\n}").replace(", ", "\n");
@@ -70,20 +70,20 @@ impl Block {
             }
             if line.ends_with('{') && open.len() < MAX_DEPTH {
                 open.push((key, Map::new()));
-            } else if let Some((_, map)) = open.last_mut().filter(|_| is_name(&key)) {
-                map.insert(key, to_value(value.trim().trim_end_matches(',')));
+            } else if let Some((_, map)) = open.last_mut().filter(|_| is_identifier(&key)) {
+                map.insert(key, expression_to_json(value.trim().trim_end_matches(',')));
             }
         }
         open.into_iter().next().map(|(_, map)| Value::Object(map)).unwrap_or_default()
     }
 
     /// Lists the contents of the block's double-quoted strings.
-    pub(super) fn list_strings(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn list_quoted_strings(&self) -> impl Iterator<Item = &str> {
         self.lines.iter().flat_map(|line| line.split('"').skip(1).step_by(2))
     }
 }
 
-fn to_value(expression: &str) -> Value {
+fn expression_to_json(expression: &str) -> Value {
     match expression.trim_matches('"') {
         "true" => Value::Bool(true),
         "false" => Value::Bool(false),
@@ -93,7 +93,7 @@ fn to_value(expression: &str) -> Value {
 
 /// Returns the contents of a string literal; `None` for any other expression, or for a string with interpolation or
 /// escapes.
-pub(super) fn read_literal(expression: &str) -> Option<&str> {
+pub(super) fn parse_string_literal(expression: &str) -> Option<&str> {
     let text = expression.strip_prefix('"')?.strip_suffix('"')?;
     (!text.contains(['"', '\\']) && !text.contains("${")).then_some(text)
 }

@@ -7,93 +7,111 @@ use std::path::PathBuf;
 use regex::Regex;
 use serde_json::{Value, json};
 
-use super::command::{PIPE, describe, quote};
-use super::inventory::{Inventory, ToolRelease, parse_values, read_values};
+use super::command::{PIPE_TO_CHECK, diagnostic_with_suggested_command, quote_for_shell};
+use super::inventory::{HelmfileOrTerraformRelease, SurveyContext, parse_templated_values, read_templated_values};
 use crate::kubernetes::json::mentions;
-use crate::manifests::files::has_ending;
-use crate::manifests::render::helm::actions::{MASK, may_print};
-use crate::manifests::render::helm::helmfile::{ENDINGS, find_text, has_releases, list_parts, prints_lines};
+use crate::manifests::files::has_extension;
+use crate::manifests::render::helm::actions::{ACTION_MASK, masked_text_may_render_as};
+use crate::manifests::render::helm::helmfile::{
+    HELMFILE_EXTENSIONS, find_first_nonempty_field, has_releases_key, list_release_and_inherited_templates,
+    template_may_add_or_hide_lines,
+};
 use crate::manifests::render::helm::rendered_again::HelmRelease;
-use crate::manifests::render::sources::paths::{Named, normalize};
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::sources::paths::{ReadablePath, normalize_path};
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::trace::layer::YamlLayer;
 use crate::yaml::{Diagnostic, Location, Span};
 
 /// The placeholder for `{{ .Release.Name }}`, which is later replaced by the name of each release.
-const RELEASE_NAME: &str = "RELEASE.NAME";
+const RELEASE_NAME_PLACEHOLDER: &str = "RELEASE.NAME";
 /// The file names that helmfile reads by default.
-const ENTRIES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmpl"];
+const DEFAULT_HELMFILE_NAMES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmpl"];
 /// The keys of a helmfile release that change its objects, but that Plimsoll does not read.
-const OTHER_INPUTS: [&str; 6] =
+const UNSUPPORTED_RELEASE_KEYS: [&str; 6] =
     ["secrets", "setString", "setTemplate", "jsonPatches", "strategicMergePatches", "transformers"];
 
 /// Returns a message for each unrendered helmfile release that may run Redis. Adds to `unrelated` the canonical paths
 /// of the values files that are read only by rendered releases or by releases without Redis.
-pub(super) fn name_releases(context: &mut Inventory, unrelated: &mut BTreeSet<PathBuf>) -> Vec<Diagnostic> {
+pub(super) fn report_unrendered_helmfile_releases(
+    context: &mut SurveyContext,
+    unrelated: &mut BTreeSet<PathBuf>,
+) -> Vec<Diagnostic> {
     let (mut diagnostics, mut used) = (Vec::new(), Vec::new());
     let mut readers = Vec::new();
     let mut may_read_any = false;
-    for file in context.files.iter().filter(|file| has_ending(&file.name, &ENDINGS)) {
-        let text = file.read().unwrap_or_default();
-        if !has_releases(&text) || !(text.contains("chart:") || is_named_so(file)) {
+    for file in context.files.iter().filter(|file| has_extension(&file.display_path, &HELMFILE_EXTENSIONS)) {
+        let text = file.read_text().unwrap_or_default();
+        if !has_releases_key(&text) || !(text.contains("chart:") || has_helmfile_in_path(file)) {
             continue;
         }
-        used.push(file.real.clone());
-        let documents = parse_values(file, &unescape(&text));
-        let releases: Vec<Layer> = documents.iter().flat_map(|document| document.items("releases")).collect();
+        used.push(file.canonical.clone());
+        let documents = parse_templated_values(file, &unescape_template_actions(&text));
+        let releases: Vec<YamlLayer> =
+            documents.iter().flat_map(|document| document.list_items_at("releases")).collect();
         if releases.is_empty() {
             may_read_any = true;
-            diagnostics.extend(name_unparsed(context, file, &text));
-            readers.extend(find_unparsed_readers(context, file, &text));
+            diagnostics.extend(report_redis_chart_in_unparsed_file(context, file, &text));
+            readers.extend(find_local_chart_releases_in_unparsed_file(context, file, &text));
         }
         for release_entry in releases {
-            let parts = list_parts(&release_entry, &documents);
-            let mut release = read_release(context, file, &parts);
-            release.is_literal &= !prints_lines(&text);
-            let is_installed = find_text(&parts, "installed") != "false";
-            let is_rendered = context.project.helmfile_releases.has(file, &release_entry);
+            let parts = list_release_and_inherited_templates(&release_entry, &documents);
+            let mut release = read_helmfile_release(context, file, &parts);
+            release.is_literal &= !template_may_add_or_hide_lines(&text);
+            let is_installed = find_first_nonempty_field(&parts, "installed") != "false";
+            let is_rendered = context.project.helmfile_releases.contains_release(file, &release_entry);
             if is_installed && !is_rendered {
-                let title = format!("the helmfile release {}", find_text(&parts, "name"));
-                readers.extend(context.find_reader(&release, title, file.start()));
+                let title = format!("the helmfile release {}", find_first_nonempty_field(&parts, "name"));
+                readers.extend(context.to_local_chart_release(&release, title, file.first_line_location()));
             }
             // The values of a release may reveal a Redis even if the chart's name does not.
-            if is_rendered || (is_installed && !context.is_suspect(&release)) {
-                let release_files = release.files.iter().filter(|values| !is_of_environment(values, &documents));
-                unrelated.extend(release_files.map(|values| values.real.clone()));
+            if is_rendered || (is_installed && !context.may_run_redis(&release)) {
+                let release_files =
+                    release.files.iter().filter(|values| !may_be_environment_values(values, &documents));
+                unrelated.extend(release_files.map(|values| values.canonical.clone()));
                 continue;
             }
-            may_read_any |=
-                release.files.iter().chain([file]).filter_map(Named::read).any(|text| text.contains("readFile"));
-            used.extend(release.files.iter().map(|values| values.real.clone()));
-            context.tool_values.add(&release);
+            may_read_any |= release
+                .files
+                .iter()
+                .chain([file])
+                .filter_map(ReadablePath::read_text)
+                .any(|text| text.contains("readFile"));
+            used.extend(release.files.iter().map(|values| values.canonical.clone()));
+            context.tool_values.add_values_files_of(&release);
             if is_installed {
-                let location = release_entry.locate(&[], None).unwrap_or_else(|| file.start());
-                diagnostics.push(describe_release(context, file, &location, &find_text(&parts, "name")));
+                let location = release_entry.locate_value(&[], None).unwrap_or_else(|| file.first_line_location());
+                diagnostics.push(describe_unjudged_release(
+                    context,
+                    file,
+                    &location,
+                    &find_first_nonempty_field(&parts, "name"),
+                ));
             }
         }
     }
     unrelated.retain(|file| !may_read_any && !used.contains(file));
-    context.readers.extend(readers);
-    context.used.extend(used);
+    context.local_chart_releases.extend(readers);
+    context.used_values_files.extend(used);
     diagnostics
 }
 
 /// Returns true if a values file may also contain the values of a helmfile environment, which the templates of any
 /// release can read.
-fn is_of_environment(values_file: &Named, documents: &[Layer]) -> bool {
-    let name = values_file.name.file_name().unwrap_or_default().to_string_lossy();
+fn may_be_environment_values(values_file: &ReadablePath, documents: &[YamlLayer]) -> bool {
+    let name = values_file.display_path.file_name().unwrap_or_default().to_string_lossy();
     documents.iter().any(|document| ["environments", "values"].iter().any(|key| mentions(&document.value[key], &name)))
 }
 
-fn is_named_so(file: &Named) -> bool {
-    file.name.to_string_lossy().contains("helmfile")
+fn has_helmfile_in_path(file: &ReadablePath) -> bool {
+    file.display_path.to_string_lossy().contains("helmfile")
 }
 
 /// Removes the backtick escapes around the template actions that helmfile evaluates for each release, and replaces `{{
 /// .Release.Name }}` with a placeholder.
-fn unescape(text: &str) -> String {
+fn unescape_template_actions(text: &str) -> String {
     let mut text = text.to_owned();
-    for (pattern, replacement) in [(r"\{\{ *`|` *\}\}", ""), (r"\{\{ *\.Release\.Name *\}\}", RELEASE_NAME)] {
+    for (pattern, replacement) in [(r"\{\{ *`|` *\}\}", ""), (r"\{\{ *\.Release\.Name *\}\}", RELEASE_NAME_PLACEHOLDER)]
+    {
         if let Ok(pattern) = Regex::new(pattern) {
             text = pattern.replace_all(&text, replacement).into_owned();
         }
@@ -101,102 +119,127 @@ fn unescape(text: &str) -> String {
     text
 }
 
-fn read_release<'a>(context: &Inventory, file: &'a Named, parts: &[Layer]) -> ToolRelease<'a> {
-    let name = find_text(parts, "name");
-    let chart = find_text(parts, "chart").replace(RELEASE_NAME, &name);
-    let is_computed = chart.is_empty() || chart.ends_with(MASK);
+fn read_helmfile_release<'a>(
+    context: &SurveyContext,
+    file: &'a ReadablePath,
+    parts: &[YamlLayer],
+) -> HelmfileOrTerraformRelease<'a> {
+    let name = find_first_nonempty_field(parts, "name");
+    let chart = find_first_nonempty_field(parts, "chart").replace(RELEASE_NAME_PLACEHOLDER, &name);
+    let is_computed = chart.is_empty() || chart.ends_with(ACTION_MASK);
     let chart = if is_computed { name.clone() } else { chart };
-    let mut release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: true };
+    let mut release =
+        HelmfileOrTerraformRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: true };
     for part in parts {
-        for values in [part.items("values"), part.items("valuesTemplate")].concat() {
+        for values in [part.list_items_at("values"), part.list_items_at("valuesTemplate")].concat() {
             match values.value.as_str() {
                 Some(path) => {
-                    let files = find_files(context, file, &path.replace(RELEASE_NAME, &name));
-                    let is_template = path.contains(MASK) || has_ending(path.as_ref(), &["gotmpl"]);
+                    let files =
+                        find_values_files_matching_path(context, file, &path.replace(RELEASE_NAME_PLACEHOLDER, &name));
+                    let is_template = path.contains(ACTION_MASK) || has_extension(path.as_ref(), &["gotmpl"]);
                     release.is_literal &= !is_template && files.len() == 1 && release.inline.is_empty();
                     release.files.extend(files);
                 }
                 None => release.inline.push(values),
             }
         }
-        for set in part.items("set") {
+        for set in part.list_items_at("set") {
             let value = set.value.get("value").cloned().unwrap_or_default();
-            release
-                .inline
-                .push(set.with_value(set.text("name").rsplit('.').fold(value, |value, key| json!({key: value}))));
+            release.inline.push(
+                set.with_value(set.scalar_text_at("name").rsplit('.').fold(value, |value, key| json!({key: value}))),
+            );
         }
     }
-    release.is_literal &= release.inline.iter().all(|layer| !layer.value.to_string().contains(MASK));
+    release.is_literal &= release.inline.iter().all(|layer| !layer.value.to_string().contains(ACTION_MASK));
     // Plimsoll does not model the order in which inherited values are merged.
-    release.is_literal &= parts.iter().filter(|part| !part.items("values").is_empty()).count() <= 1;
-    release.is_literal &= parts.iter().all(|part| OTHER_INPUTS.iter().all(|key| part.value.get(key).is_none()));
+    release.is_literal &= parts.iter().filter(|part| !part.list_items_at("values").is_empty()).count() <= 1;
+    release.is_literal &=
+        parts.iter().all(|part| UNSUPPORTED_RELEASE_KEYS.iter().all(|key| part.value.get(key).is_none()));
     release
 }
 
 /// Finds the releases that install a chart of the repository, in a helmfile whose `releases` can't be parsed.
-fn find_unparsed_readers(context: &Inventory, file: &Named, text: &str) -> Vec<HelmRelease> {
+fn find_local_chart_releases_in_unparsed_file(
+    context: &SurveyContext,
+    file: &ReadablePath,
+    text: &str,
+) -> Vec<HelmRelease> {
     let mut readers = Vec::new();
     for chart in text.lines().filter_map(|line| line.trim_start_matches([' ', '-']).strip_prefix("chart:")) {
         let chart = chart.trim_matches([' ', '"', '\'']).to_owned();
-        let release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: false };
-        readers.extend(context.find_reader(&release, "a helmfile release".to_owned(), file.start()));
+        let release =
+            HelmfileOrTerraformRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: false };
+        readers.extend(context.to_local_chart_release(
+            &release,
+            "a helmfile release".to_owned(),
+            file.first_line_location(),
+        ));
     }
     readers
 }
 
 /// Finds the values files that `path` may refer to. A template action in `path` is a wildcard, because it may print any
 /// environment's name.
-fn find_files(context: &Inventory, helmfile: &Named, path: &str) -> Vec<Named> {
-    let Some(folder) = context.folder_of(helmfile) else { return Vec::new() };
-    if !path.contains(MASK) {
-        return folder.join(path).into_iter().collect();
+fn find_values_files_matching_path(context: &SurveyContext, helmfile: &ReadablePath, path: &str) -> Vec<ReadablePath> {
+    let Some(folder) = context.parent_folder_of(helmfile) else { return Vec::new() };
+    if !path.contains(ACTION_MASK) {
+        return folder.join_existing(path).into_iter().collect();
     }
     // A path whose stem is only a template action would match every file.
-    if path.split('.').next().is_some_and(|stem| stem.ends_with(MASK) && stem.trim_matches('_').is_empty()) {
+    if path.split('.').next().is_some_and(|stem| stem.ends_with(ACTION_MASK) && stem.trim_matches('_').is_empty()) {
         return Vec::new();
     }
-    let pattern = normalize(&folder.real.join(path));
+    let pattern = normalize_path(&folder.canonical.join(path));
     let mut files = context.files.clone();
     files.retain(|file| {
-        file.real.components().count() == pattern.components().count()
-            && may_print(&pattern.to_string_lossy(), &file.real.to_string_lossy())
+        file.canonical.components().count() == pattern.components().count()
+            && masked_text_may_render_as(&pattern.to_string_lossy(), &file.canonical.to_string_lossy())
     });
     files
 }
 
 /// Returns a message for the first line that installs a Redis chart, in a helmfile whose `releases` can't be parsed.
-fn name_unparsed(context: &Inventory, file: &Named, text: &str) -> Vec<Diagnostic> {
+fn report_redis_chart_in_unparsed_file(context: &SurveyContext, file: &ReadablePath, text: &str) -> Vec<Diagnostic> {
     let is_chart = |line: &str| line.trim_start_matches([' ', '-']).starts_with("chart:");
-    let index = text.lines().position(|line| is_chart(line) && Sign::from_text(line) == Sign::Server);
-    let location = index.map(|index| Location { file: file.label(), span: Span::of_line(text, index + 1, 1) });
-    location.map(|location| describe_release(context, file, &location, "")).into_iter().collect()
+    let index =
+        text.lines().position(|line| is_chart(line) && RedisLikelihood::from_text(line) == RedisLikelihood::Server);
+    let location = index
+        .map(|index| Location { file: file.display_name(), span: Span::from_column_to_line_end(text, index + 1, 1) });
+    location.map(|location| describe_unjudged_release(context, file, &location, "")).into_iter().collect()
 }
 
-fn describe_release(context: &Inventory, file: &Named, location: &Location, release_name: &str) -> Diagnostic {
-    let entry = find_entry(context, file);
-    let mut words = vec!["helmfile".to_owned(), "-f".to_owned(), quote(&entry.label())];
-    words.extend(choose_environment(context, &entry).map(|environment| format!("-e {}", quote(&environment))));
+fn describe_unjudged_release(
+    context: &SurveyContext,
+    file: &ReadablePath,
+    location: &Location,
+    release_name: &str,
+) -> Diagnostic {
+    let entry = find_top_level_helmfile(context, file);
+    let mut words = vec!["helmfile".to_owned(), "-f".to_owned(), quote_for_shell(&entry.display_name())];
+    words.extend(
+        choose_helmfile_environment(context, &entry).map(|environment| format!("-e {}", quote_for_shell(&environment))),
+    );
     let mut title = "a helmfile release".to_owned();
-    if !release_name.is_empty() && !release_name.contains(MASK) {
-        words.push(format!("-l {}", quote(&format!("name={release_name}"))));
+    if !release_name.is_empty() && !release_name.contains(ACTION_MASK) {
+        words.push(format!("-l {}", quote_for_shell(&format!("name={release_name}"))));
         title = format!("the helmfile release {release_name}");
     }
     let message = format!("{title} may run Redis and is not judged: Plimsoll does not run helmfile");
-    describe(location, message, &format!("{} template {PIPE}", words.join(" ")))
+    diagnostic_with_suggested_command(location, message, &format!("{} template {PIPE_TO_CHECK}", words.join(" ")))
 }
 
 /// Returns the top-level helmfile that includes `file` and may give it values; `file` itself if there is none.
-fn find_entry(context: &Inventory, file: &Named) -> Named {
-    let mut entries: Vec<&Named> = context.files.iter().collect();
-    entries.retain(|entry| ENTRIES.iter().any(|name| entry.name.ends_with(name)));
-    entries.sort_by_key(|entry| entry.real.components().count());
+fn find_top_level_helmfile(context: &SurveyContext, file: &ReadablePath) -> ReadablePath {
+    let mut entries: Vec<&ReadablePath> = context.files.iter().collect();
+    entries.retain(|entry| DEFAULT_HELMFILE_NAMES.iter().any(|name| entry.display_path.ends_with(name)));
+    entries.sort_by_key(|entry| entry.canonical.components().count());
     for entry in entries {
-        let Some(folder) = entry.real.parent() else { continue };
-        for document in read_values(entry) {
-            for included in [document.items("helmfiles"), document.items("bases")].concat() {
-                let path = included.value.as_str().map_or_else(|| included.text("path"), str::to_owned);
-                let pattern = normalize(&folder.join(path.replace('*', MASK)));
-                if may_print(&pattern.to_string_lossy(), &file.real.to_string_lossy()) {
+        let Some(folder) = entry.canonical.parent() else { continue };
+        for document in read_templated_values(entry) {
+            for included in [document.list_items_at("helmfiles"), document.list_items_at("bases")].concat() {
+                let path = included.value.as_str().map_or_else(|| included.scalar_text_at("path"), str::to_owned);
+                let pattern = normalize_path(&folder.join(path.replace('*', ACTION_MASK)));
+                if masked_text_may_render_as(&pattern.to_string_lossy(), &file.canonical.to_string_lossy()) {
                     return entry.clone();
                 }
             }
@@ -207,14 +250,14 @@ fn find_entry(context: &Inventory, file: &Named) -> Named {
 
 /// Chooses the production environment of a helmfile and its bases, or else the first environment. Returns `None` if
 /// there is none or the choice is `default`.
-fn choose_environment(context: &Inventory, entry: &Named) -> Option<String> {
-    let (folder, mut documents) = (context.folder_of(entry)?, read_values(entry));
-    let bases: Vec<Layer> = documents.iter().flat_map(|document| document.items("bases")).collect();
-    for base in bases.iter().filter_map(|base| folder.join(base.value.as_str()?)) {
-        documents.extend(read_values(&base));
+fn choose_helmfile_environment(context: &SurveyContext, entry: &ReadablePath) -> Option<String> {
+    let (folder, mut documents) = (context.parent_folder_of(entry)?, read_templated_values(entry));
+    let bases: Vec<YamlLayer> = documents.iter().flat_map(|document| document.list_items_at("bases")).collect();
+    for base in bases.iter().filter_map(|base| folder.join_existing(base.value.as_str()?)) {
+        documents.extend(read_templated_values(&base));
     }
     let maps = documents.iter().filter_map(|document| document.value.get("environments").and_then(Value::as_object));
-    let names: Vec<&String> = maps.flat_map(|map| map.keys()).filter(|name| !name.contains(MASK)).collect();
+    let names: Vec<&String> = maps.flat_map(|map| map.keys()).filter(|name| !name.contains(ACTION_MASK)).collect();
     let chosen = names.iter().find(|name| name.starts_with("prod")).or(names.first())?;
     (*chosen != "default").then(|| (*chosen).clone())
 }

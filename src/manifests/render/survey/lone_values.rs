@@ -6,17 +6,21 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::command::{describe, quote};
-use super::inventory::{Inventory, parse_values};
-use crate::manifests::base_checkout::name_from_here;
+use super::command::{diagnostic_with_suggested_command, quote_for_shell};
+use super::inventory::{SurveyContext, parse_templated_values};
+use crate::manifests::base_checkout::make_relative_to_working_dir;
 use crate::manifests::chart_entry::ChartEntry;
 use crate::manifests::files::CHART;
-use crate::manifests::render::helm::chart::Chart;
-use crate::manifests::render::helm::loose_values::{UnpairedValues, is_foreign, is_of_server_chart, list_names};
-use crate::manifests::render::sources::bundled::{bundles_server, depends_on_bundle, is_public_name, read_defaults};
-use crate::manifests::render::sources::paths::Named;
-use crate::manifests::render::sources::signs::Sign;
-use crate::manifests::render::trace::layer::Layer;
+use crate::manifests::render::helm::chart::LocalChart;
+use crate::manifests::render::helm::loose_values::{
+    UnpairedValues, is_manifest_or_other_tool_config, list_file_stem_and_parent_names, looks_like_redis_chart_values,
+};
+use crate::manifests::render::sources::bundled::{
+    has_dependency_with_bundled_redis, has_enabled_bundled_redis, is_public_chart_with_redis, read_default_values,
+};
+use crate::manifests::render::sources::paths::ReadablePath;
+use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::trace::layer::YamlLayer;
 use crate::workload::KnownChart as PublicChart;
 use crate::yaml::Diagnostic;
 
@@ -28,76 +32,87 @@ const ARGO_KEYS: [&str; 3] = ["configs", "repoServer", "server"];
 
 /// Returns a message for each unused values file that may run Redis. If the file's chart is available, a plimsoll.toml
 /// entry is added to `entries`; otherwise the file is added to `unpaired`.
-pub(super) fn name_files(
-    context: &Inventory,
+pub(super) fn report_unused_redis_values_files(
+    context: &SurveyContext,
     unpaired: &mut Vec<UnpairedValues>,
     entries: &mut BTreeMap<Arc<str>, ChartEntry>,
 ) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
-    for file in context.list_unused() {
-        let text = file.read().unwrap_or_default();
-        let names = list_names(&file.name);
+    for file in context.list_unused_values_files() {
+        let text = file.read_text().unwrap_or_default();
+        let names = list_file_stem_and_parent_names(&file.display_path);
         let is_named_values =
             names.iter().any(|name| ["values", "helm", "override"].iter().any(|word| name.contains(word)));
         let may_be_values = is_named_values || DEPLOYMENT_KEYS.iter().any(|key| text.contains(key));
         // A values file inside a chart's folder belongs to that chart.
-        if !may_be_values || file.real.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
+        if !may_be_values || file.canonical.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
             continue;
         }
-        let Some(values) = parse_values(file, &text).into_iter().next() else { continue };
-        if is_foreign(&values.value) {
+        let Some(values) = parse_templated_values(file, &text).into_iter().next() else { continue };
+        if is_manifest_or_other_tool_config(&values.value) {
             continue;
         }
-        let is_of_server = is_of_server_chart(&values.value, &names, &text);
-        if is_of_server || (is_named_values && turns_on_server(&values, &names)) {
+        let is_of_server = looks_like_redis_chart_values(&values.value, &names, &text);
+        if is_of_server || (is_named_values && values_likely_enable_redis(&values, &names)) {
             let charts = if is_of_server {
                 PublicChart::guess_from_values_file(&values.value, &names.join("/"))
             } else {
                 Vec::new()
             };
-            let chart = find_chart(context, &values.value);
-            diagnostics.push(ask_for_chart(chart.as_ref(), file, &charts));
-            if let Some(chart) = chart.filter(|chart| may_run_server(chart, &values)) {
-                entries.insert(file.label(), write_entry(context, &chart, file));
+            let chart = find_only_chart_matching_values(context, &values.value);
+            diagnostics.push(describe_values_without_chart(chart.as_ref(), file, &charts));
+            if let Some(chart) = chart.filter(|chart| may_chart_run_redis(chart, &values)) {
+                entries.insert(file.display_name(), make_settings_chart_entry(context, &chart, file));
             } else {
-                unpaired.push(UnpairedValues { file: file.label().trim_start_matches("./").to_owned(), charts });
+                unpaired.push(UnpairedValues { file: file.display_name().trim_start_matches("./").to_owned(), charts });
             }
         }
     }
     diagnostics
 }
 
-fn turns_on_server(values: &Layer, path_names: &[String]) -> bool {
-    if Sign::of_values(&values.value).is_likely() {
+fn values_likely_enable_redis(values: &YamlLayer, path_names: &[String]) -> bool {
+    if RedisLikelihood::from_chart_values(&values.value).is_server_likely() {
         return true;
     }
     let is_argo = ARGO_KEYS.iter().any(|key| values.value.get(key).is_some());
     let chart_names =
         path_names.iter().take(2).map(|name| name.replace("values", "").trim_matches(['-', '_', '.']).to_owned());
     let chart = chart_names.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
-    bundles_server(if is_argo && chart == "argocd" { "argo-cd" } else { &chart }, std::slice::from_ref(values))
+    has_enabled_bundled_redis(
+        if is_argo && chart == "argocd" { "argo-cd" } else { &chart },
+        std::slice::from_ref(values),
+    )
 }
 
 /// Returns false for a chart that merely has the same keys as `values`. A plimsoll.toml entry with that chart would
 /// hide the real server.
-fn may_run_server(chart: &Chart, values: &Layer) -> bool {
-    chart.sign().is_likely()
-        || is_public_name(&chart.name)
-        || depends_on_bundle(chart, std::slice::from_ref(values))
-        || (Sign::of_values(&values.value) == Sign::Server && chart.sign() >= Sign::Mention)
+fn may_chart_run_redis(chart: &LocalChart, values: &YamlLayer) -> bool {
+    chart.redis_evidence().is_server_likely()
+        || is_public_chart_with_redis(&chart.name)
+        || has_dependency_with_bundled_redis(chart, std::slice::from_ref(values))
+        || (RedisLikelihood::from_chart_values(&values.value) == RedisLikelihood::Server
+            && chart.redis_evidence() >= RedisLikelihood::Mention)
 }
 
-fn write_entry(context: &Inventory, chart: &Chart, values_file: &Named) -> ChartEntry {
-    let entry = ChartEntry::new(&name_from_here(&chart.folder.name).to_string_lossy(), [values_file.label()]);
-    if context.options.boundary.holds(&chart.folder.real) {
+fn make_settings_chart_entry(context: &SurveyContext, chart: &LocalChart, values_file: &ReadablePath) -> ChartEntry {
+    let entry = ChartEntry::new(
+        &make_relative_to_working_dir(&chart.folder.display_path).to_string_lossy(),
+        [values_file.display_name()],
+    );
+    if context.options.boundary.allows_canonical_path(&chart.folder.canonical) {
         return entry;
     }
     ChartEntry { name: Some(chart.name.clone()), ..entry }
 }
 
-fn ask_for_chart(chart: Option<&Chart>, values_file: &Named, guessed_charts: &[&PublicChart]) -> Diagnostic {
+fn describe_values_without_chart(
+    chart: Option<&LocalChart>,
+    values_file: &ReadablePath,
+    guessed_charts: &[&PublicChart],
+) -> Diagnostic {
     let (chart, missing) = match (chart, guessed_charts) {
-        (Some(chart), _) => (quote(&chart.folder.label()), "their chart".to_owned()),
+        (Some(chart), _) => (quote_for_shell(&chart.folder.display_name()), "their chart".to_owned()),
         (None, [chart]) => (
             chart.vendored_folder_path(),
             format!("their chart's folder ({} makes one)", chart.format_helm_pull_command()),
@@ -105,24 +120,29 @@ fn ask_for_chart(chart: Option<&Chart>, values_file: &Named, guessed_charts: &[&
         (None, _) => ("CHART".to_owned(), "their chart's folder (helm pull --untar makes one)".to_owned()),
     };
     let message = format!("these Helm values may run Redis and are not judged until you name {missing}");
-    describe(&values_file.start(), message, &format!("plimsoll check {chart} --values {}", quote(&values_file.label())))
+    diagnostic_with_suggested_command(
+        &values_file.first_line_location(),
+        message,
+        &format!("plimsoll check {chart} --values {}", quote_for_shell(&values_file.display_name())),
+    )
 }
 
 /// Finds the only chart whose defaults have all top-level keys of `values`: in the repository, or else in the folders
 /// of `--charts`.
-fn find_chart(context: &Inventory, values: &Value) -> Option<Chart> {
-    let mut fitting = list_fitting(context.charts, values);
+fn find_only_chart_matching_values(context: &SurveyContext, values: &Value) -> Option<LocalChart> {
+    let mut fitting = list_charts_with_all_value_keys(context.charts, values);
     if fitting.is_empty() {
-        let stored: Vec<Chart> = context.options.store.list_newest_folders().into_iter().map(Chart::read).collect();
-        fitting = list_fitting(&stored, values);
+        let stored: Vec<LocalChart> =
+            context.options.store.list_folders_of_newest_charts().into_iter().map(LocalChart::from_folder).collect();
+        fitting = list_charts_with_all_value_keys(&stored, values);
     }
     if fitting.len() == 1 { fitting.pop() } else { None }
 }
 
-fn list_fitting(charts: &[Chart], values: &Value) -> Vec<Chart> {
+fn list_charts_with_all_value_keys(charts: &[LocalChart], values: &Value) -> Vec<LocalChart> {
     let mut fitting = Vec::new();
     for chart in charts {
-        let defaults = read_defaults(chart);
+        let defaults = read_default_values(chart);
         let mut keys = values.as_object().into_iter().flat_map(|map| map.keys());
         if keys.all(|key| defaults.iter().any(|layer| layer.value.get(key).is_some())) {
             fitting.push(chart.clone());

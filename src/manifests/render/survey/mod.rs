@@ -15,25 +15,25 @@ mod turned_off;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use self::inventory::Inventory;
-use super::helm::chart::Chart;
+use self::inventory::SurveyContext;
+use super::helm::chart::LocalChart;
 use super::options::RenderOptions;
 use super::project::Project;
-use super::sources::find::Sources;
-use crate::manifests::files::{CHART, folder_of};
+use super::sources::find::ProjectSources;
+use crate::manifests::files::{CHART, parent_folder};
 use crate::manifests::unjudged_inputs::UnjudgedInput;
 use crate::rules::Ruleset;
 
 /// The sources that are searched for unrendered Redis servers once rendering is done.
-pub(super) struct Survey {
-    charts: Vec<Chart>,
+pub(super) struct UnrenderedRedisSurvey {
+    charts: Vec<LocalChart>,
     /// The helmfile and Terraform files.
     tool_files: Vec<PathBuf>,
     unread_files: Vec<PathBuf>,
 }
 
-impl Survey {
-    pub(super) fn new(sources: &Sources) -> Self {
+impl UnrenderedRedisSurvey {
+    pub(super) fn new(sources: &ProjectSources) -> Self {
         Self {
             charts: sources.charts.clone(),
             tool_files: sources.tool_files.clone(),
@@ -43,22 +43,22 @@ impl Survey {
 
     /// Searches for unrendered Redis servers and adds them to `project.unjudged`. Also adds to `project.releases` the
     /// helmfile and Terraform releases that install a chart of the repository.
-    pub(super) fn add_to(self, project: &mut Project, options: &RenderOptions) {
+    pub(super) fn add_results_to_project(self, project: &mut Project, options: &RenderOptions) {
         let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
-        let mut context = Inventory::new(project, options, &self.charts, &paths);
+        let mut context = SurveyContext::new(project, options, &self.charts, &paths);
         let mut unrelated = BTreeSet::new();
         // The helmfile and Terraform searches run first, because they mark the values files that they use.
-        let mut diagnostics = helmfile::name_releases(&mut context, &mut unrelated);
+        let mut diagnostics = helmfile::report_unrendered_helmfile_releases(&mut context, &mut unrelated);
         let helmfile_count = diagnostics.len();
-        diagnostics.extend(terraform::name_releases(&mut context));
+        diagnostics.extend(terraform::report_redis_in_terraform(&mut context));
         let tool_count = diagnostics.len();
         let (mut unpaired, mut turned_off, mut entries) = (Vec::new(), Vec::new(), BTreeMap::new());
-        if !options.is_off {
-            turned_off = turned_off::name_charts(&context);
-            diagnostics.extend(lone_values::name_files(&context, &mut unpaired, &mut entries));
+        if !options.is_rendering_disabled {
+            turned_off = turned_off::report_charts_with_disabled_redis(&context);
+            diagnostics.extend(lone_values::report_unused_redis_values_files(&context, &mut unpaired, &mut entries));
         }
-        let others = other_files::name_files(&context, &self.unread_files, &diagnostics);
-        let Inventory { local_chart_releases: readers, tool_values, .. } = context;
+        let others = other_files::report_redis_in_other_text_files(&context, &self.unread_files, &diagnostics);
+        let SurveyContext { local_chart_releases: readers, tool_values, .. } = context;
         project.tool_values = tool_values.0;
         project.unpaired = unpaired;
         project.releases.all.extend(readers);
@@ -66,35 +66,36 @@ impl Survey {
             let file = note.file.as_deref();
             let is_reached = if index < helmfile_count {
                 let changed = options.changed.as_ref().zip(file);
-                changed.is_none_or(|(changed, file)| changed.reach_tool_without(Path::new(file), &unrelated))
+                changed.is_none_or(|(changed, file)| changed.affects_tool_file_ignoring(Path::new(file), &unrelated))
             } else if index < tool_count {
-                options.reaches_tool(file)
+                options.changes_affect_tool_file(file)
             } else {
-                file.is_none_or(|file| is_changed(options, Path::new(file)))
+                file.is_none_or(|file| is_file_or_chart_changed(options, Path::new(file)))
             };
             let entry = file.and_then(|file| entries.remove(file));
             project
                 .unjudged
-                .add(UnjudgedInput { entry, ..UnjudgedInput::unsupported(note, Ruleset::V0_3) }, is_reached);
+                .add(UnjudgedInput { entry, ..UnjudgedInput::for_unsupported_server(note, Ruleset::V0_3) }, is_reached);
         }
         for input in turned_off {
-            let is_reached = input.diagnostic.file.as_deref().is_none_or(|file| is_changed(options, Path::new(file)));
+            let is_reached =
+                input.diagnostic.file.as_deref().is_none_or(|file| is_file_or_chart_changed(options, Path::new(file)));
             project.unjudged.add(input, is_reached);
         }
         for note in others {
-            let is_reached = options.reaches_tool(note.file.as_deref());
-            project.unjudged.add(UnjudgedInput::unsupported(note, Ruleset::V0_4), is_reached);
+            let is_reached = options.changes_affect_tool_file(note.file.as_deref());
+            project.unjudged.add(UnjudgedInput::for_unsupported_server(note, Ruleset::V0_4), is_reached);
         }
-        if options.follows_deployments() {
-            project.unjudged.skip_clients();
+        if options.judges_only_deployed_manifests() {
+            project.unjudged.exclude_clients_from_reports();
         }
     }
 }
 
 /// Returns true if `file` has changed. For a `Chart.yaml`, any change in the chart's folder counts.
-fn is_changed(options: &RenderOptions, file: &Path) -> bool {
-    match (&options.changed, std::fs::canonicalize(folder_of(file))) {
-        (Some(changed), Ok(folder)) if file.ends_with(CHART) => changed.reach_folders(&[folder]),
-        _ => options.is_changed(file),
+fn is_file_or_chart_changed(options: &RenderOptions, file: &Path) -> bool {
+    match (&options.changed, std::fs::canonicalize(parent_folder(file))) {
+        (Some(changed), Ok(folder)) if file.ends_with(CHART) => changed.affects_any_folder(&[folder]),
+        _ => options.counts_as_changed(file),
     }
 }

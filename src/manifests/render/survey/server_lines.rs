@@ -3,16 +3,16 @@
 
 use regex::Regex;
 
-use crate::manifests::render::sources::signs::is_server;
+use crate::manifests::render::sources::signs::is_redis_server_name;
 
 /// The words that mark an image or chart name as a Redis client or tool, and not a server.
 const CLIENT_WORDS: [&str; 8] = ["backup", "benchmark", "cli", "client", "dump", "metrics", "tools", "ui"];
 /// The number of lines, starting at a container's image, that are searched for the container's command.
-const COMMAND_LINES: usize = 8;
+const COMMAND_SEARCH_LINES: usize = 8;
 
 /// The kind of construct with which a text defines a Redis server.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum ServerDefinitionKind {
     /// A workload, or the custom resource of an operator.
     Object,
     /// A Helm release in a configuration file or a program.
@@ -24,14 +24,14 @@ pub(super) enum Form {
 pub(super) struct ServerLine {
     /// The 1-based line number.
     pub(super) number: usize,
-    pub(super) form: Form,
+    pub(super) form: ServerDefinitionKind,
     /// The line joined with its continuation lines, in lower case.
     pub(super) text: String,
 }
 
 /// The regular expressions that find Redis servers in lower-case text. In `programs`, `charts` and `commands`, the
 /// first capture group is the name of the image or chart.
-pub(super) struct Patterns {
+pub(super) struct ServerPatterns {
     workload: Regex,
     programs: Vec<Regex>,
     start: Regex,
@@ -41,7 +41,7 @@ pub(super) struct Patterns {
     client: Regex,
 }
 
-impl Patterns {
+impl ServerPatterns {
     pub(super) fn new() -> Result<Self, regex::Error> {
         let compile = |patterns: &[&str]| patterns.iter().map(|pattern| Regex::new(pattern)).collect::<Result<_, _>>();
         Ok(Self {
@@ -72,8 +72,8 @@ impl Patterns {
 
     /// Lists the lines that define a Redis server. If `is_for_kubernetes` is true, the file's language implies
     /// Kubernetes, so the text need not mention Kubernetes or Helm.
-    pub(super) fn find(&self, text: &str, is_for_kubernetes: bool) -> Vec<ServerLine> {
-        let lines: Vec<&str> = text.lines().map(without_comment).collect();
+    pub(super) fn find_server_lines(&self, text: &str, is_for_kubernetes: bool) -> Vec<ServerLine> {
+        let lines: Vec<&str> = text.lines().map(blank_if_comment).collect();
         let has_api = ["apiversion", "kubernetes", "k8s"].iter().any(|word| text.contains(word));
         let has_workload = is_for_kubernetes || (has_api && lines.iter().any(|line| self.workload.is_match(line)));
         let has_helm = is_for_kubernetes || text.contains("helm");
@@ -84,12 +84,14 @@ impl Patterns {
             let text = rest.get(..length).unwrap_or(rest).join(" ");
             let number = index + 1;
             index += length;
-            let form = if names_server(&self.commands, &text) {
-                Form::Command
-            } else if has_helm && names_server(&self.charts, &text) {
-                Form::Release
-            } else if (has_api && self.resource.is_match(&text)) || (has_workload && self.starts_server(&text, rest)) {
-                Form::Object
+            let form = if captures_redis_server_name(&self.commands, &text) {
+                ServerDefinitionKind::Command
+            } else if has_helm && captures_redis_server_name(&self.charts, &text) {
+                ServerDefinitionKind::Release
+            } else if (has_api && self.resource.is_match(&text))
+                || (has_workload && self.is_server_image_or_command(&text, rest))
+            {
+                ServerDefinitionKind::Object
             } else {
                 continue;
             };
@@ -99,16 +101,16 @@ impl Patterns {
     }
 
     /// Returns true if `line` has the image or command of a Redis server. `following_lines` begins with `line` itself.
-    fn starts_server(&self, line: &str, following_lines: &[&str]) -> bool {
-        if !names_server(&self.programs, line) {
+    fn is_server_image_or_command(&self, line: &str, following_lines: &[&str]) -> bool {
+        if !captures_redis_server_name(&self.programs, line) {
             return self.start.is_match(line);
         }
-        let container = following_lines.get(..COMMAND_LINES).unwrap_or(following_lines).join(" ");
+        let container = following_lines.get(..COMMAND_SEARCH_LINES).unwrap_or(following_lines).join(" ");
         !self.client.is_match(container.split("probe").next().unwrap_or_default())
     }
 }
 
-fn without_comment(line: &str) -> &str {
+fn blank_if_comment(line: &str) -> &str {
     let line = line.trim();
     let is_comment =
         ["# ", "##", "//", "/*", "* ", "-- ", "{#", "echo ", "@echo "].iter().any(|mark| line.starts_with(mark));
@@ -116,11 +118,11 @@ fn without_comment(line: &str) -> &str {
     if is_comment || (line.starts_with('#') && !line.ends_with('{')) { "" } else { line }
 }
 
-fn names_server(patterns: &[Regex], line: &str) -> bool {
+fn captures_redis_server_name(patterns: &[Regex], line: &str) -> bool {
     for captures in patterns.iter().flat_map(|pattern| pattern.captures_iter(line)) {
         let name = captures.get(1).map_or("", |name| name.as_str());
         let mut words = name.split(|letter: char| !letter.is_ascii_alphabetic());
-        if is_server(name) && !words.any(|word| CLIENT_WORDS.contains(&word)) {
+        if is_redis_server_name(name) && !words.any(|word| CLIENT_WORDS.contains(&word)) {
             return true;
         }
     }

@@ -13,14 +13,14 @@ use std::thread;
 const DEAD_PROXY: &str = "http://0.0.0.0:0";
 /// The value of `GOGC`. Helm and Kustomize are short-lived, and by default spend a sixth of their time collecting
 /// garbage.
-const GARBAGE_PERCENT: &str = "400";
+const GO_GC_PERCENT: &str = "400";
 /// The environment variables that a version manager's shim or a snap needs to find the real program.
 const LAUNCHER_VARIABLES: [&str; 3] = ["HOME", "ASDF_DATA_DIR", "MISE_DATA_DIR"];
 
 /// Finds a program on `PATH`.
-pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
+pub(crate) fn find_program_on_path(name: &str) -> Option<PathBuf> {
     let name = format!("{name}{}", env::consts::EXE_SUFFIX);
-    list_search_path().into_iter().map(|folder| folder.join(&name)).find(|file| is_program(file))
+    list_absolute_path_folders().into_iter().map(|folder| folder.join(&name)).find(|file| is_executable_file(file))
 }
 
 /// Starts a command offline, with `temp_root` as its working and home folder. `child_programs` are the programs that
@@ -29,13 +29,13 @@ pub(crate) fn spawn_offline(command: &mut Command, temp_root: &Path, child_progr
     let explicit_variables: Vec<(OsString, OsString)> =
         command.get_envs().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect();
     command.env_clear().envs(explicit_variables).current_dir(temp_root);
-    command.env("PATH", env::join_paths(list_search_path()).unwrap_or_default());
+    command.env("PATH", env::join_paths(list_absolute_path_folders()).unwrap_or_default());
     command.env("HOME", temp_root).env("TMPDIR", temp_root).env("GIT_ALLOW_PROTOCOL", "none");
     command.env("HTTP_PROXY", DEAD_PROXY).env("HTTPS_PROXY", DEAD_PROXY);
-    command.env("GOGC", GARBAGE_PERCENT);
+    command.env("GOGC", GO_GC_PERCENT);
     let programs = [child_programs, &[PathBuf::from(command.get_program())]].concat();
-    let has_snap = programs.iter().any(|program| is_snap(program));
-    if has_snap || programs.iter().any(|program| is_shim(program)) {
+    let has_snap = programs.iter().any(|program| is_snap_program(program));
+    if has_snap || programs.iter().any(|program| is_version_manager_shim(program)) {
         for name in LAUNCHER_VARIABLES {
             command.envs(env::var_os(name).map(|value| (name, value)));
         }
@@ -56,11 +56,11 @@ pub(crate) fn spawn_offline(command: &mut Command, temp_root: &Path, child_progr
 }
 
 /// Lists the absolute folders of `PATH`. A relative folder could find a program in the checked repository.
-fn list_search_path() -> Vec<PathBuf> {
+fn list_absolute_path_folders() -> Vec<PathBuf> {
     env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
 }
 
-fn is_program(file: &Path) -> bool {
+fn is_executable_file(file: &Path) -> bool {
     let Ok(metadata) = fs::metadata(file) else { return false };
     #[cfg(unix)]
     if std::os::unix::fs::MetadataExt::mode(&metadata) & 0o111 == 0 {
@@ -69,11 +69,11 @@ fn is_program(file: &Path) -> bool {
     metadata.is_file()
 }
 
-fn is_snap(program: &Path) -> bool {
+fn is_snap_program(program: &Path) -> bool {
     fs::canonicalize(program).is_ok_and(|real| real.file_name() == Some(OsStr::new("snap")))
 }
 
-fn is_shim(program: &Path) -> bool {
+fn is_version_manager_shim(program: &Path) -> bool {
     program.parent().is_some_and(|folder| folder.ends_with("shims"))
 }
 

@@ -9,48 +9,54 @@ use std::sync::Arc;
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
-use crate::manifests::definitions::drop_schema_of_template;
+use crate::manifests::definitions::drop_crd_schema_from_template;
 use crate::manifests::render::chart_store::archive_limits::{
-    Excess, MAX_FOLDER_DEPTH, check_archive, is_packaged_subchart,
+    ExceededChartLimit, MAX_FOLDER_DEPTH, check_archive_limits, is_packaged_subchart,
 };
-use crate::manifests::render::obstacle::Obstacle;
-use crate::manifests::render::sources::paths::{Named, NotFound};
+use crate::manifests::render::obstacle::RenderError;
+use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError};
 
 /// The maximum number of files and folders in one copy. A few symlinks can repeat a folder endlessly.
 const MAX_ENTRIES: usize = 100_000;
 const MAX_BYTES: u64 = 1 << 30;
 /// The size in bytes above which a template is searched for a CRD schema to drop.
-const LARGE_TEMPLATE: u64 = 32 << 10;
+const LARGE_TEMPLATE_BYTES: u64 = 32 << 10;
 
 /// The files of a chart, as Helm would load them.
 #[derive(Default)]
 pub(crate) struct ChartFiles {
     pub(crate) files: Vec<ChartFile>,
     /// The first error that made the list incomplete; `None` if the list is complete.
-    pub(crate) refusal: Option<Obstacle>,
+    pub(crate) refusal: Option<RenderError>,
     entries: usize,
 }
 
 pub(crate) struct ChartFile {
     /// The path relative to the chart's folder.
     pub(crate) path: PathBuf,
-    pub(crate) file: Named,
+    pub(crate) file: ReadablePath,
 }
 
 impl ChartFiles {
     /// Lists the files of a chart under the top-level entries in `only_entries`, or all files if `only_entries` is
     /// empty.
-    pub(crate) fn list(chart: &Named, only_entries: &[&str]) -> Self {
+    pub(crate) fn list_in_chart(chart: &ReadablePath, only_entries: &[&str]) -> Self {
         let mut listed = Self::default();
-        listed.add_folder(&mut vec![chart.clone()], Path::new(""), only_entries, &read_helmignore(chart));
+        listed.add_files_recursively(&mut vec![chart.clone()], Path::new(""), only_entries, &read_helmignore(chart));
         listed
     }
 
     /// Recursively adds the files of the last folder in `folder_stack`, which contains the folders from the chart's
     /// root down to `path`.
-    fn add_folder(&mut self, folder_stack: &mut Vec<Named>, path: &Path, only_entries: &[&str], ignored: &Gitignore) {
+    fn add_files_recursively(
+        &mut self,
+        folder_stack: &mut Vec<ReadablePath>,
+        path: &Path,
+        only_entries: &[&str],
+        ignored: &Gitignore,
+    ) {
         let Some(folder) = folder_stack.last().cloned() else { return };
-        for entry in fs::read_dir(&folder.real).into_iter().flatten().flatten() {
+        for entry in fs::read_dir(&folder.canonical).into_iter().flatten().flatten() {
             let (name, is_folder) = (entry.file_name(), entry.path().is_dir());
             let path = path.join(&name);
             let is_wanted = only_entries.is_empty() || only_entries.iter().any(|entry_name| name == *entry_name);
@@ -59,27 +65,30 @@ impl ChartFiles {
             }
             self.entries += 1;
             if self.entries > MAX_ENTRIES {
-                self.refusal.get_or_insert_with(too_large);
+                self.refusal.get_or_insert_with(copy_too_large_error);
                 return;
             }
-            match folder.find_entry(&entry) {
-                Ok(file) if file.real.is_file() => self.files.push(ChartFile { path, file }),
+            match folder.resolve_dir_entry(&entry) {
+                Ok(file) if file.canonical.is_file() => self.files.push(ChartFile { path, file }),
                 Ok(_) if is_folder && folder_stack.len() > MAX_FOLDER_DEPTH => {
-                    self.refusal.get_or_insert_with(|| Obstacle::Unsupported(Excess::FolderDepth.to_string()));
+                    self.refusal
+                        .get_or_insert_with(|| RenderError::Unsupported(ExceededChartLimit::FolderDepth.to_string()));
                 }
                 // A symlink to an ancestor folder is skipped, because it would repeat every file.
-                Ok(below) if is_folder && !folder_stack.iter().any(|above| above.real.starts_with(&below.real)) => {
+                Ok(below)
+                    if is_folder && !folder_stack.iter().any(|above| above.canonical.starts_with(&below.canonical)) =>
+                {
                     folder_stack.push(below);
-                    self.add_folder(folder_stack, &path, &[], ignored);
+                    self.add_files_recursively(folder_stack, &path, &[], ignored);
                     folder_stack.pop();
                 }
-                Err(NotFound::Outside) => {
-                    self.refusal.get_or_insert(Obstacle::Outside(format!(
+                Err(ResolvePathError::Outside) => {
+                    self.refusal.get_or_insert(RenderError::OutsideBoundary(format!(
                         "its link `{}`, which .helmignore does not name,",
                         path.display()
                     )));
                 }
-                Ok(_) | Err(NotFound::Absent) => {}
+                Ok(_) | Err(ResolvePathError::Absent) => {}
             }
         }
     }
@@ -87,8 +96,8 @@ impl ChartFiles {
 
 /// Reads `.helmignore`, so that the files which Helm skips are neither copied nor rejected. Helm itself also applies
 /// `.helmignore` to the copy.
-fn read_helmignore(chart: &Named) -> Gitignore {
-    let text = chart.join(".helmignore").and_then(|file| file.read()).unwrap_or_default();
+fn read_helmignore(chart: &ReadablePath) -> Gitignore {
+    let text = chart.join_existing(".helmignore").and_then(|file| file.read_text()).unwrap_or_default();
     // Helm interprets `!` patterns differently from git, so no file is ignored if there is such a pattern.
     if text.lines().any(|line| line.trim().starts_with('!')) {
         return Gitignore::empty();
@@ -102,11 +111,11 @@ fn read_helmignore(chart: &Named) -> Gitignore {
 
 /// Copies the input files of one rendering into a temporary folder.
 #[derive(Default)]
-pub(crate) struct Copier {
+pub(crate) struct RenderInputCopier {
     /// True if an empty chart may replace a dependency that would have to be downloaded.
     pub(crate) may_leave_out: bool,
     /// For each dependency that an empty chart replaced, the reason why the dependency is unavailable.
-    pub(crate) left_out: Vec<Obstacle>,
+    pub(crate) left_out: Vec<RenderError>,
     /// True if the CRD schemas, which Helm is slow to parse, may be removed from templates.
     pub(crate) drops_schemas: bool,
     /// The edited contents that are written instead of the original files, keyed by canonical path.
@@ -115,48 +124,50 @@ pub(crate) struct Copier {
     bytes: u64,
 }
 
-impl Copier {
-    pub(crate) fn copy_chart(&mut self, chart: &Named, destination: &Path) -> Result<(), Obstacle> {
-        let listed = ChartFiles::list(chart, &[]);
+impl RenderInputCopier {
+    pub(crate) fn copy_chart(&mut self, chart: &ReadablePath, destination: &Path) -> Result<(), RenderError> {
+        let listed = ChartFiles::list_in_chart(chart, &[]);
         if let Some(refusal) = listed.refusal {
             return Err(refusal);
         }
         fs::create_dir_all(destination)?;
         for ChartFile { path, file } in &listed.files {
             if is_packaged_subchart(path) {
-                check_archive(&file.real).map_err(|excess| Obstacle::Failed(format!("{}: {excess}", file.label())))?;
+                check_archive_limits(&file.canonical)
+                    .map_err(|excess| RenderError::Failed(format!("{}: {excess}", file.display_name())))?;
             }
             self.copy_file(file, &destination.join(path))?;
         }
         Ok(())
     }
 
-    pub(crate) fn copy_file(&mut self, file: &Named, destination: &Path) -> Result<(), Obstacle> {
-        if let Some(text) = self.edited.get(&file.real) {
-            return Ok(io::Write::write_all(&mut create(destination)?, text.as_bytes())?);
+    pub(crate) fn copy_file(&mut self, file: &ReadablePath, destination: &Path) -> Result<(), RenderError> {
+        if let Some(text) = self.edited.get(&file.canonical) {
+            return Ok(io::Write::write_all(&mut create_file_with_parents(destination)?, text.as_bytes())?);
         }
-        let opened = fs::File::open(&file.real);
-        let mut from = opened.map_err(|error| Obstacle::Failed(format!("{} can't be read: {error}", file.label())))?;
+        let opened = fs::File::open(&file.canonical);
+        let mut from =
+            opened.map_err(|error| RenderError::Failed(format!("{} can't be read: {error}", file.display_name())))?;
         self.entries += 1;
         let size = from.metadata()?.len();
         self.bytes += size;
         if self.entries > MAX_ENTRIES || self.bytes > MAX_BYTES {
-            return Err(too_large());
+            return Err(copy_too_large_error());
         }
         if self.drops_schemas
-            && size > LARGE_TEMPLATE
+            && size > LARGE_TEMPLATE_BYTES
             && destination.iter().any(|folder| folder == "templates")
-            && let Some(text) = file.read().as_deref().and_then(drop_schema_of_template)
+            && let Some(text) = file.read_text().as_deref().and_then(drop_crd_schema_from_template)
         {
-            return Ok(io::Write::write_all(&mut create(destination)?, text.as_bytes())?);
+            return Ok(io::Write::write_all(&mut create_file_with_parents(destination)?, text.as_bytes())?);
         }
-        io::copy(&mut from, &mut create(destination)?)?;
+        io::copy(&mut from, &mut create_file_with_parents(destination)?)?;
         Ok(())
     }
 }
 
 /// Creates a file and its missing parent folders.
-pub(crate) fn create(file: &Path) -> io::Result<fs::File> {
+pub(crate) fn create_file_with_parents(file: &Path) -> io::Result<fs::File> {
     match fs::File::create(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             fs::create_dir_all(file.parent().unwrap_or(file))?;
@@ -166,6 +177,6 @@ pub(crate) fn create(file: &Path) -> io::Result<fs::File> {
     }
 }
 
-fn too_large() -> Obstacle {
-    Obstacle::Unsupported(format!("it has more than {MAX_ENTRIES} files or {} GiB", MAX_BYTES >> 30))
+fn copy_too_large_error() -> RenderError {
+    RenderError::Unsupported(format!("it has more than {MAX_ENTRIES} files or {} GiB", MAX_BYTES >> 30))
 }

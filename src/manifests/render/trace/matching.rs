@@ -5,16 +5,16 @@ use std::cmp::Reverse;
 
 use serde_json::Value;
 
-use super::layer::{Layer, Line, child, find, scalar};
+use super::layer::{LineAndColumn, YamlLayer, child_by_key_or_index, find_value_by_keys, scalar_to_string};
 use crate::yaml::Location;
 
 /// The minimum key length for substring matches. Shorter keys occur inside too many words.
-const MIN_WORD: usize = 3;
+const MIN_KEY_LENGTH: usize = 3;
 /// The keys that are in the path of almost every field, and so don't help to tell fields apart.
 const COMMON_KEYS: [&str; 4] = ["spec", "template", "containers", "data"];
 
 /// A value in a rendered object whose source is searched for, with the keys and names around it.
-pub(crate) struct Sought<'a> {
+pub(crate) struct RenderedValue<'a> {
     pub(crate) value: &'a Value,
     /// The trimmed text of the scalar, or of its relevant line; empty for a list or map.
     pub(crate) text: String,
@@ -24,16 +24,16 @@ pub(crate) struct Sought<'a> {
     directive: String,
     container: String,
     /// The normalized name of the object, followed by the data key if the object is a ConfigMap.
-    owner: String,
+    object_name: String,
 }
 
-impl<'a> Sought<'a> {
+impl<'a> RenderedValue<'a> {
     /// Returns `None` if the object has no value at `keys`.
-    pub(crate) fn new(object: &'a Value, keys: &[String], line: Option<Line>) -> Option<Self> {
-        let value = find(object, keys)?;
+    pub(crate) fn new(object: &'a Value, keys: &[String], line: Option<LineAndColumn>) -> Option<Self> {
+        let value = find_value_by_keys(object, keys)?;
         let (last, above) = keys.split_last()?;
-        let parent = find(object, above)?;
-        let whole = scalar(value).unwrap_or_default();
+        let parent = find_value_by_keys(object, above)?;
+        let whole = scalar_to_string(value).unwrap_or_default();
         let text = match line {
             Some((line, _)) => whole.lines().nth(line.saturating_sub(1)),
             // A flag inside a start script has no line number. Among the flags that charts pass through, findings
@@ -48,24 +48,24 @@ impl<'a> Sought<'a> {
             (None, _) if last == "value" => parent.get("name").and_then(Value::as_str).unwrap_or_default(),
             (None, _) => "",
         };
-        let named = keys.iter().filter(|key| !is_index(key) && !COMMON_KEYS.contains(&key.as_str()));
+        let named = keys.iter().filter(|key| !is_list_index(key) && !COMMON_KEYS.contains(&key.as_str()));
         let container = keys.iter().position(|key| key == "containers").and_then(|at| keys.get(..at + 2));
-        let container = container.and_then(|keys| find(object, keys)?.get("name")?.as_str());
+        let container = container.and_then(|keys| find_value_by_keys(object, keys)?.get("name")?.as_str());
         let name = object.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
         Some(Self {
             value,
             text: text.to_owned(),
             fields: named.cloned().collect(),
-            directive: simplify(directive),
-            container: simplify(container.unwrap_or_default()),
-            owner: simplify(&format!("{name}{}", if above == ["data"] { last.as_str() } else { "" })),
+            directive: normalize_key(directive),
+            container: normalize_key(container.unwrap_or_default()),
+            object_name: normalize_key(&format!("{name}{}", if above == ["data"] { last.as_str() } else { "" })),
         })
     }
 
     /// Returns the 1-based line of `candidate` that contains the rendered value, or 0 if the whole candidate matches;
     /// `None` if there is no match.
-    fn find_in(&self, candidate: &Value) -> Option<usize> {
-        let Some(written) = scalar(candidate) else {
+    fn find_matching_line(&self, candidate: &Value) -> Option<usize> {
+        let Some(written) = scalar_to_string(candidate) else {
             return (candidate == self.value && child_count(candidate) > 0).then_some(0);
         };
         let written = written.trim();
@@ -89,28 +89,29 @@ impl<'a> Sought<'a> {
 
     /// Scores how well a candidate's keys fit: first the rendered field, then its container and object. Returns `None`
     /// if the match is likely a coincidence.
-    fn rate(&self, keys: &[String], candidate: &Value) -> Option<KeyScore> {
-        let keys: Vec<String> = keys.iter().filter(|key| !is_index(key)).map(|key| simplify(key)).collect();
-        let fields: Vec<String> = self.fields.iter().map(|field| simplify(field)).collect();
+    fn score_candidate_keys(&self, keys: &[String], candidate: &Value) -> Option<KeyScore> {
+        let keys: Vec<String> = keys.iter().filter(|key| !is_list_index(key)).map(|key| normalize_key(key)).collect();
+        let fields: Vec<String> = self.fields.iter().map(|field| normalize_key(field)).collect();
         let last = keys.last()?;
-        let shared = fields.iter().filter(|field| keys.iter().any(|key| are_related(key, field))).count();
-        let names_directive = are_related(last, &self.directive);
-        let names_field = fields.iter().any(|field| are_related(last, field));
-        let written = scalar(candidate).unwrap_or_default();
-        let is_plausible = match Rarity::of(written.trim()) {
-            Rarity::Unique => true,
-            Rarity::Rare => names_directive || shared > 0,
-            Rarity::Common => names_directive || (names_field && shared >= fields.len().min(keys.len()).min(2)),
+        let shared = fields.iter().filter(|field| keys.iter().any(|key| either_key_contains_other(key, field))).count();
+        let names_directive = either_key_contains_other(last, &self.directive);
+        let names_field = fields.iter().any(|field| either_key_contains_other(last, field));
+        let written = scalar_to_string(candidate).unwrap_or_default();
+        let is_plausible = match ValueRarity::from_text(written.trim()) {
+            ValueRarity::Unique => true,
+            ValueRarity::Rare => names_directive || shared > 0,
+            ValueRarity::Common => names_directive || (names_field && shared >= fields.len().min(keys.len()).min(2)),
         };
         let in_container = keys.contains(&self.container);
-        let in_owner = keys.iter().filter(|key| key.len() >= MIN_WORD && self.owner.contains(key.as_str())).count();
+        let in_owner =
+            keys.iter().filter(|key| key.len() >= MIN_KEY_LENGTH && self.object_name.contains(key.as_str())).count();
         let field_score = shared + 2 * usize::from(names_directive) + usize::from(*last == self.directive);
         is_plausible.then_some(KeyScore { field: field_score, object: in_owner + 2 * usize::from(in_container) })
     }
 }
 
 /// A rating of how distinctive a value is. The more common a value, the more likely a match is a coincidence.
-enum Rarity {
+enum ValueRarity {
     /// A directive, a flag or a size in Redis' units.
     Unique,
     /// A quantity, tag or name.
@@ -119,12 +120,12 @@ enum Rarity {
     Common,
 }
 
-impl Rarity {
-    fn of(text: &str) -> Self {
+impl ValueRarity {
+    fn from_text(text: &str) -> Self {
         let is_size = text.starts_with(|first: char| first.is_ascii_digit()) && text.ends_with(['b', 'B']);
         if text.contains([' ', '\n', '=']) || text.starts_with("--") || is_size {
             Self::Unique
-        } else if text.len() < MIN_WORD || is_index(text) || matches!(text, "true" | "false" | "yes") {
+        } else if text.len() < MIN_KEY_LENGTH || is_list_index(text) || matches!(text, "true" | "false" | "yes") {
             Self::Common
         } else {
             Self::Rare
@@ -143,24 +144,26 @@ struct KeyScore {
 
 struct Candidate<'a> {
     score: (KeyScore, Reverse<usize>),
-    layer: &'a Layer,
+    layer: &'a YamlLayer,
     keys: Vec<String>,
     line: usize,
 }
 
 /// Returns the location of the value in `layers` that the rendered value most likely came from. The first layer has the
 /// highest precedence.
-pub(crate) fn find_value(layers: &[Layer], rendered_value: &Sought) -> Option<Location> {
+pub(crate) fn locate_best_matching_value(layers: &[YamlLayer], rendered_value: &RenderedValue) -> Option<Location> {
     let mut candidates = Vec::new();
     for (rank, layer) in layers.iter().enumerate() {
         let mut matches = Vec::new();
-        collect(&layer.value, &mut Vec::new(), rendered_value, &mut matches);
+        collect_matching_key_paths(&layer.value, &mut Vec::new(), rendered_value, &mut matches);
         for (keys, line) in matches {
             let path = [layer.target.as_slice(), &keys].concat();
-            let Some(key_score) = find(&layer.value, &keys).and_then(|value| rendered_value.rate(&path, value)) else {
+            let Some(key_score) = find_value_by_keys(&layer.value, &keys)
+                .and_then(|value| rendered_value.score_candidate_keys(&path, value))
+            else {
                 continue;
             };
-            if !layers.iter().take(rank).any(|higher| overrides(higher, &path)) {
+            if !layers.iter().take(rank).any(|higher| layer_sets_path(higher, &path)) {
                 candidates.push(Candidate { score: (key_score, Reverse(rank)), layer, keys, line });
             }
         }
@@ -170,24 +173,33 @@ pub(crate) fn find_value(layers: &[Layer], rendered_value: &Sought) -> Option<Lo
     if candidates.last().is_some_and(|second| second.score == best.score) {
         return None;
     }
-    best.layer.locate(&best.keys, (best.line > 0).then_some((best.line, None)))
+    best.layer.locate_value(&best.keys, (best.line > 0).then_some((best.line, None)))
 }
 
 /// Returns the location of the value at `path` in the first layer that sets it; `None` unless that value contains the
 /// rendered value.
-pub(crate) fn find_value_at(layers: &[Layer], path: &[String], rendered_value: &Sought) -> Option<Location> {
+pub(crate) fn locate_matching_value_at(
+    layers: &[YamlLayer],
+    path: &[String],
+    rendered_value: &RenderedValue,
+) -> Option<Location> {
     for layer in layers {
         let Some(keys) = path.strip_prefix(layer.target.as_slice()) else { continue };
-        if let Some(value) = find(&layer.value, keys) {
-            let line = rendered_value.find_in(value)?;
-            return layer.locate(keys, (line > 0).then_some((line, None)));
+        if let Some(value) = find_value_by_keys(&layer.value, keys) {
+            let line = rendered_value.find_matching_line(value)?;
+            return layer.locate_value(keys, (line > 0).then_some((line, None)));
         }
     }
     None
 }
 
-fn collect(value: &Value, keys: &mut Vec<String>, rendered_value: &Sought, matches: &mut Vec<(Vec<String>, usize)>) {
-    if let Some(line) = rendered_value.find_in(value) {
+fn collect_matching_key_paths(
+    value: &Value,
+    keys: &mut Vec<String>,
+    rendered_value: &RenderedValue,
+    matches: &mut Vec<(Vec<String>, usize)>,
+) {
+    if let Some(line) = rendered_value.find_matching_line(value) {
         matches.push((keys.clone(), line));
         return;
     }
@@ -196,19 +208,19 @@ fn collect(value: &Value, keys: &mut Vec<String>, rendered_value: &Sought, match
         _ => (0..child_count(value)).map(|index| index.to_string()).collect(),
     };
     for name in names {
-        let Some(below) = child(value, &name) else { continue };
+        let Some(below) = child_by_key_or_index(value, &name) else { continue };
         keys.push(name);
-        collect(below, keys, rendered_value, matches);
+        collect_matching_key_paths(below, keys, rendered_value, matches);
         keys.pop();
     }
 }
 
 /// Returns true if a layer sets the value at `path`. Helm replaces a list as a whole.
-fn overrides(layer: &Layer, path: &[String]) -> bool {
+fn layer_sets_path(layer: &YamlLayer, path: &[String]) -> bool {
     let Some(rest) = path.strip_prefix(layer.target.as_slice()) else { return false };
-    let keys: Vec<String> = rest.iter().take_while(|key| !is_index(key)).cloned().collect();
+    let keys: Vec<String> = rest.iter().take_while(|key| !is_list_index(key)).cloned().collect();
     let is_appended = path.iter().any(|key| key == "-");
-    !is_appended && find(&layer.value, &keys).is_some_and(|value| !value.is_object())
+    !is_appended && find_value_by_keys(&layer.value, &keys).is_some_and(|value| !value.is_object())
 }
 
 fn child_count(value: &Value) -> usize {
@@ -219,17 +231,17 @@ fn child_count(value: &Value) -> usize {
     }
 }
 
-fn is_index(key: &str) -> bool {
+fn is_list_index(key: &str) -> bool {
     key == "-" || key.parse::<u64>().is_ok()
 }
 
 /// Reduces a key to what its spellings share: `memoryLimits` and `memory-limit` become `memorylimit`.
-fn simplify(key: &str) -> String {
+fn normalize_key(key: &str) -> String {
     let letters: String = key.chars().filter(char::is_ascii_alphanumeric).collect();
     letters.to_ascii_lowercase().trim_end_matches('s').to_owned()
 }
 
-fn are_related(first_key: &str, second_key: &str) -> bool {
-    first_key.len().min(second_key.len()) >= MIN_WORD
+fn either_key_contains_other(first_key: &str, second_key: &str) -> bool {
+    first_key.len().min(second_key.len()) >= MIN_KEY_LENGTH
         && (first_key.contains(second_key) || second_key.contains(first_key))
 }

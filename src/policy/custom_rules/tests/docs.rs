@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use super::schema;
-use crate::cel::{Expression, Field, FieldType};
+use crate::cel::{CelExpression, FieldType, SchemaField};
 use crate::policy::custom_rules::samples;
 use crate::policy::custom_rules::workload::{LANGUAGE, WORKLOAD};
 use crate::policy::set::Policies;
@@ -24,15 +24,21 @@ fn cel_examples_compile_and_evaluate() {
     let examples: Vec<&str> = list_code_blocks("cel").into_iter().flat_map(str::lines).collect();
     assert!(examples.len() >= 10, "{examples:?}");
     for text in examples {
-        let expression = Expression::condition(&LANGUAGE, text).unwrap_or_else(|error| panic!("{text}: {error}"));
+        let expression =
+            CelExpression::compile_condition(&LANGUAGE, text).unwrap_or_else(|error| panic!("{text}: {error}"));
         for model in [samples::build_full_model(), samples::build_empty_model()] {
-            expression.holds(&LANGUAGE.context(&model, &[])).unwrap_or_else(|error| panic!("{text}: {error}"));
+            expression
+                .evaluate_to_bool(&LANGUAGE.build_evaluation_context(&model, &[]))
+                .unwrap_or_else(|error| panic!("{text}: {error}"));
         }
     }
     let refused: Vec<&str> = list_code_blocks("cel refused").into_iter().flat_map(str::lines).collect();
     assert!(!refused.is_empty());
     for text in refused {
-        assert!(Expression::condition(&LANGUAGE, text).unwrap_err().to_string().contains("can be null here"), "{text}");
+        assert!(
+            CelExpression::compile_condition(&LANGUAGE, text).unwrap_err().to_string().contains("can be null here"),
+            "{text}"
+        );
     }
 }
 
@@ -57,8 +63,8 @@ fn field_reference_matches_the_field_table() {
 fn format_field_tables() -> String {
     let mut text = String::new();
     let workload = schema::build_workload_schema();
-    let mut queue: Vec<(String, &'static [Field], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];
-    let mut visited: Vec<&'static [Field]> = Vec::new();
+    let mut queue: Vec<(String, &'static [SchemaField], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];
+    let mut visited: Vec<&'static [SchemaField]> = Vec::new();
     while !queue.is_empty() {
         let (path, fields, object) = queue.remove(0);
         if visited.contains(&fields) {
@@ -70,7 +76,7 @@ fn format_field_tables() -> String {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");
             let described = schema::find_property_schema(object, field.name);
-            let (kind, meaning) = (field.kind.name(), schema::read_description(described));
+            let (kind, meaning) = (field.kind.documented_name(), schema::read_description(described));
             writeln!(text, "| `{}` | {kind}{null} | {meaning} | `{example}` |", field.name).unwrap();
             let path = format!("{path}.{}", field.name);
             match field.kind {

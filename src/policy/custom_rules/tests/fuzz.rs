@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use crate::cel::Expression;
+use crate::cel::CelExpression;
 use crate::policy::custom_rules::samples;
 use crate::policy::custom_rules::workload::LANGUAGE;
 
@@ -96,20 +96,20 @@ proptest! {
 
     #[test]
     fn any_text_does_not_panic(text in any::<String>()) {
-        let _ = Expression::condition(&LANGUAGE, &text);
+        let _ = CelExpression::compile_condition(&LANGUAGE, &text);
     }
 
     #[test]
     fn any_tokens_do_not_panic(tokens in prop::collection::vec(prop::sample::select(&TOKENS[..]), 0..40)) {
-        let _ = Expression::condition(&LANGUAGE, &tokens.concat());
+        let _ = CelExpression::compile_condition(&LANGUAGE, &tokens.concat());
     }
 
     /// If the type checker missed a null, the trial on the sample models would report "don't fit together".
     #[test]
     fn type_checked_expression_evaluates_without_error(text in bool_expression()) {
-        match Expression::condition(&LANGUAGE, &text) {
+        match CelExpression::compile_condition(&LANGUAGE, &text) {
             Ok(expression) => {
-                let result = expression.holds(&LANGUAGE.context(&samples::build_full_model(), &[]));
+                let result = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_full_model(), &[]));
                 prop_assert!(result.is_ok(), "{}: {:?}", text, result);
             }
             Err(diagnostic) => prop_assert!(!diagnostic.to_string().contains("don't fit together"), "{}: {}", text, diagnostic),

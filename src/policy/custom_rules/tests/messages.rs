@@ -1,7 +1,7 @@
 //! Tests that the error for an invalid CEL expression suggests a correction.
 
 use super::{assert_rejected, compile};
-use crate::cel::Expression;
+use crate::cel::CelExpression;
 use crate::kubernetes;
 use crate::policy::custom_rules::words::{FLAVOURS, KINDS, PERSISTENCES, ROLES, TOPOLOGIES};
 use crate::policy::custom_rules::workload::LANGUAGE;
@@ -63,8 +63,9 @@ fn null_error_suggests_has_on_the_whole_path() {
     for text in ["timeoutSeconds", "failureThreshold"].map(|field| format!("workload.probes.liveness.{field}")) {
         assert!(compile(&format!("has({text}) && {text} >= 5")).is_ok(), "the advice is right: {text}");
     }
-    let condition = Expression::condition(&LANGUAGE, "false").unwrap();
-    let message = Expression::message(&LANGUAGE, "'limit ' + formatQuantity(workload.memory.limit_bytes)", &condition);
+    let condition = CelExpression::compile_condition(&LANGUAGE, "false").unwrap();
+    let message =
+        CelExpression::compile_message(&LANGUAGE, "'limit ' + formatQuantity(workload.memory.limit_bytes)", &condition);
     let reported = message.unwrap_err().to_string();
     assert!(reported.ends_with("write `has(workload.memory.limit_bytes) ? … : ''` around it"), "{reported}");
 }

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::workload::WORKLOAD;
 use super::*;
-use crate::cel::{Field, FieldType};
+use crate::cel::{FieldType, SchemaField};
 
 mod docs;
 mod fuzz;
@@ -12,8 +12,8 @@ mod messages;
 mod schema;
 mod verdicts;
 
-fn compile(text: &str) -> Result<Expression, cel::CompileError> {
-    Expression::condition(&LANGUAGE, text)
+fn compile(text: &str) -> Result<CelExpression, cel::CompileError> {
+    CelExpression::compile_condition(&LANGUAGE, text)
 }
 
 #[track_caller]
@@ -27,7 +27,7 @@ fn assert_evaluates_to(text: &str, model: &Value, expected: Result<bool, &str>) 
     let expression = compile(text).unwrap_or_else(|diagnostic| panic!("{text}: {diagnostic}"));
     let unseen: Vec<&str> =
         model["unknown"].as_array().unwrap().iter().map(|fact| fact["fact"].as_str().unwrap()).collect();
-    let actual = expression.holds(&LANGUAGE.context(model, &unseen));
+    let actual = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(model, &unseen));
     match (actual, expected) {
         (Ok(actual), Ok(expected)) => assert_eq!(actual, expected, "{text}"),
         (Err(actual), Err(expected_error)) => assert!(actual.to_string().contains(expected_error), "{text}: {actual}"),
@@ -248,20 +248,20 @@ fn costliest_allowed_expressions_finish() {
         format!("{doubled} == 'a'"),
         "workload.containers.filter(a, workload.containers.filter(b, true).size() > 1).size() > 0".to_owned(),
     ];
-    let context = LANGUAGE.context(&model, &[]);
+    let context = LANGUAGE.build_evaluation_context(&model, &[]);
     let mut allowed = 0;
     for text in &worst {
         let Ok(expression) = compile(text) else { continue };
         allowed += 1;
-        expression.holds(&context).unwrap_or_else(|error| panic!("{text}: {error}"));
+        expression.evaluate_to_bool(&context).unwrap_or_else(|error| panic!("{text}: {error}"));
     }
     assert!(allowed >= 3, "the bound leaves useful loops");
 }
 
 #[test]
 fn messages_quote_no_secret() {
-    let condition = Expression::condition(&LANGUAGE, "false").unwrap();
-    let message = |text: &str| Expression::message(&LANGUAGE, text, &condition);
+    let condition = CelExpression::compile_condition(&LANGUAGE, "false").unwrap();
+    let message = |text: &str| CelExpression::compile_message(&LANGUAGE, text, &condition);
     let command = "has(workload.probes.liveness.exec.command) ? workload.probes.liveness.exec.command[0] : ''";
     assert!(message(command).unwrap_err().to_string().contains("may hold a password"));
     assert!(message("1").unwrap_err().to_string().contains("a message is a string, this is int"));
@@ -272,10 +272,11 @@ fn messages_quote_no_secret() {
 fn message_is_type_checked_assuming_a_false_condition() {
     let message = "'maxmemory is ' + string(workload.maxmemory_bytes / 1048576) + 'mb'";
     let small =
-        Expression::condition(&LANGUAGE, "!has(workload.maxmemory_bytes) || workload.maxmemory_bytes < 5").unwrap();
-    assert!(Expression::message(&LANGUAGE, message, &small).is_ok());
-    let set = Expression::condition(&LANGUAGE, "has(workload.maxmemory_bytes)").unwrap();
-    let error = Expression::message(&LANGUAGE, message, &set).unwrap_err().to_string();
+        CelExpression::compile_condition(&LANGUAGE, "!has(workload.maxmemory_bytes) || workload.maxmemory_bytes < 5")
+            .unwrap();
+    assert!(CelExpression::compile_message(&LANGUAGE, message, &small).is_ok());
+    let set = CelExpression::compile_condition(&LANGUAGE, "has(workload.maxmemory_bytes)").unwrap();
+    let error = CelExpression::compile_message(&LANGUAGE, message, &set).unwrap_err().to_string();
     assert!(error.contains("`workload.maxmemory_bytes` can be null here"), "{error}");
 }
 
@@ -316,7 +317,7 @@ fn list_load_errors(raw_rules: &[RawCustomRule]) -> Vec<Diagnostic> {
 }
 
 /// Appends each field and its nested fields to `all`, with their dotted paths.
-fn collect_fields(fields: &'static [Field], path: &str, all: &mut Vec<(String, &'static Field)>) {
+fn collect_fields(fields: &'static [SchemaField], path: &str, all: &mut Vec<(String, &'static SchemaField)>) {
     for field in fields {
         let path = format!("{path}.{}", field.name);
         all.push((path.clone(), field));
@@ -343,7 +344,7 @@ fn examples_of_fields_are_expressions_that_read_them() {
         let expression =
             compile(field.example).unwrap_or_else(|diagnostic| panic!("{path}: {}: {diagnostic}", field.example));
         expression
-            .holds(&LANGUAGE.context(&samples::build_full_model(), &[]))
+            .evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_full_model(), &[]))
             .unwrap_or_else(|error| panic!("{path}: {error}"));
         assert!(field.example.contains(&format!(".{}", field.name)), "{path}: {}", field.example);
     }

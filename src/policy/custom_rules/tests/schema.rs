@@ -3,7 +3,7 @@
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
-use crate::cel::{Field, FieldType};
+use crate::cel::{FieldType, SchemaField};
 use crate::policy::custom_rules::workload::WORKLOAD;
 use crate::workload::WorkloadView;
 
@@ -50,14 +50,14 @@ fn type_name(schema: &Value) -> Option<&str> {
 #[test]
 fn the_table_has_the_fields_that_are_described() {
     // The fields from `labels` on are only for custom rules, and `inspect` does not print them.
-    let printed: Vec<Field> = WORKLOAD.iter().copied().take_while(|field| field.name != "labels").collect();
+    let printed: Vec<SchemaField> = WORKLOAD.iter().copied().take_while(|field| field.name != "labels").collect();
     let mut described = build_workload_schema();
     // A custom rule reads a component under its own kind and name, so only `inspect` has this field.
     described["properties"].as_object_mut().unwrap().shift_remove("component").unwrap();
     assert_agreement("workload", &printed, &described);
 }
 
-fn assert_agreement(path: &str, fields: &[Field], object: &Value) {
+fn assert_agreement(path: &str, fields: &[SchemaField], object: &Value) {
     let described = without_null(object)["properties"].as_object().unwrap();
     let names: Vec<&str> = fields.iter().map(|field| field.name).collect();
     assert_eq!(described.keys().collect::<Vec<_>>(), names, "{path}");
@@ -66,9 +66,9 @@ fn assert_agreement(path: &str, fields: &[Field], object: &Value) {
         let expected = match field.kind {
             FieldType::Bool => "boolean",
             FieldType::Int => "integer",
-            FieldType::Text(_) | FieldType::Word => "string",
+            FieldType::Text(_) | FieldType::Keyword => "string",
             FieldType::List(_, _) => "array",
-            FieldType::Object(_) | FieldType::Map(_) | FieldType::Either => "object",
+            FieldType::Object(_) | FieldType::Map(_) | FieldType::IntOrString => "object",
         };
         if let Some(actual) = type_name(schema) {
             assert_eq!(actual, expected, "{path}");
@@ -76,8 +76,8 @@ fn assert_agreement(path: &str, fields: &[Field], object: &Value) {
             let is_object = matches!(field.kind, FieldType::Object(_)) && !field.nullable;
             assert!(is_object || may_be_null(schema) == field.nullable, "{path} may be null in one of the two");
         }
-        if let Some(words) = schema["enum"].as_array().filter(|_| !field.words.is_empty()) {
-            let known: Vec<&str> = field.words.iter().copied().chain(field.unseen_word).collect();
+        if let Some(words) = schema["enum"].as_array().filter(|_| !field.allowed_values.is_empty()) {
+            let known: Vec<&str> = field.allowed_values.iter().copied().chain(field.unknown_marker).collect();
             assert_eq!(words, &known, "{path}");
         }
         match field.kind {

@@ -13,7 +13,7 @@ fn split_scripts(text: &str) -> impl Iterator<Item = &str> {
 fn parser_accepts_exactly_the_scripts_that_bash_accepts() {
     let mut count = 0;
     for script in split_scripts(include_str!("scripts.txt")) {
-        let broken = parse(script, Dialect::Bash).broken;
+        let broken = parse(script, Dialect::Bash).syntax_error;
         assert_eq!(broken.is_none(), shell_accepts_syntax(BASH, script), "{broken:?}:\n{script}");
         assert!(broken.is_none_or(|broken| broken.is_certain), "{script}");
         count += 1;
@@ -40,9 +40,10 @@ fn printed_scripts_behave_like_the_originals() {
 fn unsupported_syntax_is_not_a_certain_error() {
     for script in split_scripts(include_str!("unread.txt")) {
         let bash = parse(script, Dialect::Bash);
-        assert!(bash.broken.is_some_and(|broken| !broken.is_certain), "{script}");
+        assert!(bash.syntax_error.is_some_and(|broken| !broken.is_certain), "{script}");
         let posix = parse(script, Dialect::Posix);
-        let is_unknown = posix.bash_only.is_some() || posix.broken.as_ref().is_some_and(|broken| !broken.is_certain);
+        let is_unknown = posix.first_bash_only_line.is_some()
+            || posix.syntax_error.as_ref().is_some_and(|broken| !broken.is_certain);
         assert!(is_unknown, "{script}");
     }
 }

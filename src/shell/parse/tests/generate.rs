@@ -5,18 +5,18 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 /// The text of a command, and the bodies of its here-documents, which must follow the command's line.
-type Piece = (String, String);
+type GeneratedCommand = (String, String);
 
 /// The shell language of a generated script.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Language {
+pub(super) enum ScriptLanguage {
     /// Syntax that all shells should parse in the same way.
     Posix,
     Bash,
 }
 
 /// Generates a script that is usually valid.
-pub(super) fn arbitrary_script(language: Language) -> BoxedStrategy<String> {
+pub(super) fn arbitrary_script(language: ScriptLanguage) -> BoxedStrategy<String> {
     let commands = vec((arbitrary_command(2, language), any::<bool>()), 1..5);
     let script = commands.prop_map(|commands| {
         let mut text = "x='a b' y= z=zz\nset -- 1 '2 3'\n".to_owned();
@@ -57,7 +57,7 @@ pub(super) fn arbitrary_token_sequence() -> BoxedStrategy<String> {
 }
 
 /// Generates a script in which a few characters are deleted, duplicated or replaced.
-pub(super) fn arbitrary_damaged_script(language: Language) -> BoxedStrategy<String> {
+pub(super) fn arbitrary_damaged_script(language: ScriptLanguage) -> BoxedStrategy<String> {
     (arbitrary_script(language), any::<[prop::sample::Index; 2]>(), arbitrary_token_sequence(), 0..3)
         .prop_map(|(script, [from, length], soup, kind)| {
             let characters: Vec<char> = script.chars().collect();
@@ -74,11 +74,11 @@ pub(super) fn arbitrary_damaged_script(language: Language) -> BoxedStrategy<Stri
         .boxed()
 }
 
-fn format_command_line((text, here): &Piece) -> String {
+fn format_command_line((text, here): &GeneratedCommand) -> String {
     format!("{text}\n{here}")
 }
 
-fn arbitrary_command(depth: u32, language: Language) -> BoxedStrategy<Piece> {
+fn arbitrary_command(depth: u32, language: ScriptLanguage) -> BoxedStrategy<GeneratedCommand> {
     let simple = arbitrary_simple_command(depth, language);
     if depth == 0 {
         return simple;
@@ -118,7 +118,7 @@ fn arbitrary_command(depth: u32, language: Language) -> BoxedStrategy<Piece> {
     });
     let common =
         prop_oneof![3 => simple, 2 => joined, 3 => block, 1 => in_one_line, 2 => each, 2 => function, 2 => choice];
-    if language == Language::Posix {
+    if language == ScriptLanguage::Posix {
         return common.boxed();
     }
     let condition = (word.clone(), word.clone(), select(vec!["==", "!=", "=", "<", "-nt"]), inner).prop_map(
@@ -131,7 +131,7 @@ fn arbitrary_command(depth: u32, language: Language) -> BoxedStrategy<Piece> {
     prop_oneof![6 => common, 1 => condition, 1 => expression].boxed()
 }
 
-fn arbitrary_simple_command(depth: u32, language: Language) -> BoxedStrategy<Piece> {
+fn arbitrary_simple_command(depth: u32, language: ScriptLanguage) -> BoxedStrategy<GeneratedCommand> {
     let depth = depth.saturating_sub(1);
     let word = arbitrary_word(depth, language);
     let printed = (vec(word.clone(), 1..4), select(vec!["", " 2>&1", " >&1", " 2>/dev/null </dev/null"]))
@@ -145,7 +145,7 @@ fn arbitrary_simple_command(depth: u32, language: Language) -> BoxedStrategy<Pie
     let here = (vec(arbitrary_here_document_piece(depth, language), 0..5), select(vec!["E", "'E'", "-E", "- \\E"]))
         .prop_map(|(pieces, end)| (format!("cat <<{end}"), format!("{}\nE\n", pieces.concat())));
     let common = prop_oneof![4 => printed, 2 => assigned, 1 => exported, 1 => set, 2 => here];
-    if language == Language::Posix {
+    if language == ScriptLanguage::Posix {
         return common.boxed();
     }
     let array = vec(word.clone(), 0..3).prop_map(|words| {
@@ -159,12 +159,12 @@ fn arbitrary_simple_command(depth: u32, language: Language) -> BoxedStrategy<Pie
 }
 
 /// Generates a word that appears outside quotes.
-fn arbitrary_word(depth: u32, language: Language) -> BoxedStrategy<String> {
+fn arbitrary_word(depth: u32, language: ScriptLanguage) -> BoxedStrategy<String> {
     let mut bare = vec![
         "a", "b", "1", "-", "=", "%", "+", ".", "/", ":", "{", "}", "a#b", "[", "]", "*", "?", "!", "@", "if", "in",
         "\\\\", "\\$", "\\ ", "\\'", "\\\"", "\\`", "\\a", "\\\n", "$", "''", "\"\"", "\\#",
     ];
-    if language == Language::Bash {
+    if language == ScriptLanguage::Bash {
         bare.extend(["{a,b}", "{1..3}", "$'a\\tb\\'\\x41'", "$\"a b\"", ",", "é"]);
     }
     let atom = prop_oneof![3 => select(bare).prop_map(str::to_owned), 4 => arbitrary_quoted_word(depth, language), 2 => arbitrary_expansion(depth, language, false)];
@@ -172,30 +172,30 @@ fn arbitrary_word(depth: u32, language: Language) -> BoxedStrategy<String> {
 }
 
 /// Generates a word in single or double quotes.
-fn arbitrary_quoted_word(depth: u32, language: Language) -> BoxedStrategy<String> {
+fn arbitrary_quoted_word(depth: u32, language: ScriptLanguage) -> BoxedStrategy<String> {
     let single = "[a $`\"\\\\*}{#;\n]{0,5}".prop_map(|text| format!("'{text}'"));
     let double =
         vec(arbitrary_double_quoted_piece(depth, language), 0..4).prop_map(|atoms| format!("\"{}\"", atoms.concat()));
     prop_oneof![1 => single, 2 => double].boxed()
 }
 
-fn arbitrary_double_quoted_piece(depth: u32, language: Language) -> BoxedStrategy<String> {
+fn arbitrary_double_quoted_piece(depth: u32, language: ScriptLanguage) -> BoxedStrategy<String> {
     let plain = vec![
         "a", " ", "  ", "$", "\\$", "\\\\", "\\\"", "\\`", "\\a", "\\\n", "'", "}", "{", "#", "\n", "*", "(", ")", ";",
     ];
     prop_oneof![3 => select(plain).prop_map(str::to_owned), 2 => arbitrary_expansion(depth, language, true)].boxed()
 }
 
-fn arbitrary_here_document_piece(depth: u32, language: Language) -> BoxedStrategy<String> {
+fn arbitrary_here_document_piece(depth: u32, language: ScriptLanguage) -> BoxedStrategy<String> {
     let plain = vec!["a", " ", "\"", "'", "\\$", "\\\\", "\\\"", "\\a", "\\\n", "}", "#", "\n", "\n\t", "(", "E "];
     prop_oneof![3 => select(plain).prop_map(str::to_owned), 2 => arbitrary_expansion(depth, language, true)].boxed()
 }
 
 /// Generates an expansion, which begins with `$` or a backquote.
-fn arbitrary_expansion(depth: u32, language: Language, is_quoted: bool) -> BoxedStrategy<String> {
+fn arbitrary_expansion(depth: u32, language: ScriptLanguage, is_quoted: bool) -> BoxedStrategy<String> {
     let mut plain =
         vec!["$x", "$y", "${z}", "$1", "$#", "${x}a", "$@", "$*", "${#x}", "$?", "$((1+2))", "$(( (1) + z0 ))", "${9}"];
-    if language == Language::Bash {
+    if language == ScriptLanguage::Bash {
         plain.extend([
             "${x^^}",
             "${z,}",
@@ -221,7 +221,7 @@ fn arbitrary_expansion(depth: u32, language: Language, is_quoted: bool) -> Boxed
     });
     let pattern = arbitrary_word(depth - 1, language);
     let mut operators = vec!["#", "##", "%", "%%"];
-    if language == Language::Bash {
+    if language == ScriptLanguage::Bash {
         operators.extend(["/", "//", "/#", "/a/", "//b/", "/%"]);
     }
     let cut = (select(vec!["x", "z"]), select(operators), pattern)
@@ -236,7 +236,7 @@ fn arbitrary_expansion(depth: u32, language: Language, is_quoted: bool) -> Boxed
 }
 
 /// Generates a piece of the word after `${NAME:-`.
-fn arbitrary_default_value_piece(depth: u32, language: Language, is_quoted: bool) -> BoxedStrategy<String> {
+fn arbitrary_default_value_piece(depth: u32, language: ScriptLanguage, is_quoted: bool) -> BoxedStrategy<String> {
     let plain =
         vec!["a", " ", "{", "\\}", "#", "\\\\", "\\$", "*", "(", ";", "\n", "$", "\\a", "'", "''", "\"a  b\"", "\"}\""];
     let plain = select(plain).prop_map(str::to_owned);

@@ -1,13 +1,13 @@
 //! Inputs that are designed to make the parser slow or to overflow its stack.
 
-use super::super::{Parsed, parse};
+use super::super::{ParsedScript, parse};
 use crate::shell::dialect::Dialect;
 use proptest::prelude::*;
 use std::time::{Duration, Instant};
 
 /// Parses `text` on a thread with a small stack, and asserts a time limit that even a slow machine meets.
 #[track_caller]
-fn parse_with_limits(text: &str) -> Parsed {
+fn parse_with_limits(text: &str) -> ParsedScript {
     let start = Instant::now();
     let parsed = std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(1024 * 1024);
@@ -115,11 +115,11 @@ fn closed_constructs_take_little_time() {
 #[test]
 fn here_documents_take_little_time() {
     let parsed = parse_with_limits(&format!("{}a\n", "cat <<E\na\nE\n".repeat(10_000)));
-    assert_eq!((parsed.broken, parsed.list.len()), (None, 10_001));
-    let broken = parse_with_limits(&format!("cat {}\n", "<<E ".repeat(10_000))).broken.unwrap();
+    assert_eq!((parsed.syntax_error, parsed.list.len()), (None, 10_001));
+    let broken = parse_with_limits(&format!("cat {}\n", "<<E ".repeat(10_000))).syntax_error.unwrap();
     assert_eq!(broken.message, "more than 16 here-documents on one line");
     let ends: String = (0..9_000).map(|number| format!("cat <<E{number}\n")).collect();
-    assert_eq!(parse_with_limits(&ends).broken, None);
+    assert_eq!(parse_with_limits(&ends).syntax_error, None);
 }
 
 #[test]
@@ -136,9 +136,9 @@ fn rejects_nesting_deeper_than_the_limit() {
     ] {
         let end = if start == "[[ " { "]]" } else { "" };
         let nested = |depth| format!("a\n{start}{}b{}{end}\n", opening.repeat(depth), closing.repeat(depth));
-        assert_eq!(parse_with_limits(&nested(15)).broken, None, "{}", nested(15));
+        assert_eq!(parse_with_limits(&nested(15)).syntax_error, None, "{}", nested(15));
         let parsed = parse_with_limits(&nested(65));
-        let broken = parsed.broken.unwrap();
+        let broken = parsed.syntax_error.unwrap();
         assert_eq!((broken.message.as_str(), broken.is_certain, broken.line), ("nested deeper than 64", false, 2));
         assert_eq!(parsed.list.len(), 1, "the line before is read");
     }
@@ -147,8 +147,11 @@ fn rejects_nesting_deeper_than_the_limit() {
 #[test]
 fn rejects_a_script_longer_than_the_limit() {
     let parsed = parse_with_limits(&"a\n".repeat(128 * 1024 + 1));
-    assert_eq!((parsed.list.len(), parsed.broken.unwrap().to_string()), (0, "line 1: longer than 256 KiB".to_owned()));
-    assert_eq!(parse_with_limits(&"a\n".repeat(128 * 1024)).broken, None);
+    assert_eq!(
+        (parsed.list.len(), parsed.syntax_error.unwrap().to_string()),
+        (0, "line 1: longer than 256 KiB".to_owned())
+    );
+    assert_eq!(parse_with_limits(&"a\n".repeat(128 * 1024)).syntax_error, None);
 }
 
 proptest! {

@@ -1,28 +1,28 @@
 //! Formats a syntax tree as shell text, in one of the many equivalent forms.
 
-use super::print_word::Place;
+use super::print_word::WordPrintContext;
 use crate::shell::syntax::{
-    Argument, Arm, ArmEnd, AssignedValue, Assignment, Command, CommandKind, Connector, Item, Part, Pipeline, Redirect,
-    RedirectKind, Word,
+    AndOrList, AssignedValue, CaseArm, CaseArmEnd, CommandKind, Connector, DeclareArgument, Pipeline, Redirect,
+    RedirectKind, ShellCommand, ShellWord, VariableAssignment, WordPart,
 };
 
 /// Formats a command list as shell text.
-pub(super) fn print(list: &[Item]) -> String {
-    let mut printer = Printer::default();
-    printer.list(list);
+pub(super) fn format_script(list: &[AndOrList]) -> String {
+    let mut printer = ScriptPrinter::default();
+    printer.write_list(list);
     printer.text
 }
 
 #[derive(Default)]
-pub(super) struct Printer {
+pub(super) struct ScriptPrinter {
     text: String,
     /// The bodies of the here-documents that must be written after the next line break.
-    pending: Vec<String>,
-    ends: usize,
+    pending_here_documents: Vec<String>,
+    here_document_count: usize,
 }
 
-impl Printer {
-    pub(super) fn push(&mut self, text: &str) {
+impl ScriptPrinter {
+    pub(super) fn write_text(&mut self, text: &str) {
         self.text.push_str(text);
     }
 
@@ -30,201 +30,201 @@ impl Printer {
         self.text.ends_with('$')
     }
 
-    fn line_break(&mut self) {
-        self.push("\n");
-        for text in std::mem::take(&mut self.pending) {
-            self.push(&text);
+    fn write_line_break(&mut self) {
+        self.write_text("\n");
+        for text in std::mem::take(&mut self.pending_here_documents) {
+            self.write_text(&text);
         }
     }
 
-    fn list(&mut self, list: &[Item]) {
+    fn write_list(&mut self, list: &[AndOrList]) {
         for item in list {
-            self.pipeline(&item.first);
+            self.write_pipeline(&item.first);
             for (connector, pipeline) in &item.rest {
-                self.push(if *connector == Connector::And { " && " } else { " || " });
-                self.pipeline(pipeline);
+                self.write_text(if *connector == Connector::And { " && " } else { " || " });
+                self.write_pipeline(pipeline);
             }
             if item.is_background {
-                self.push(" &");
+                self.write_text(" &");
             }
-            self.line_break();
+            self.write_line_break();
         }
     }
 
-    pub(super) fn substitution(&mut self, opening: &str, list: &[Item]) {
-        let pending = std::mem::take(&mut self.pending);
-        self.push(opening);
-        self.push(" ");
-        self.list(list);
-        self.push(")");
-        self.pending = pending;
+    pub(super) fn write_substitution(&mut self, opening: &str, list: &[AndOrList]) {
+        let pending = std::mem::take(&mut self.pending_here_documents);
+        self.write_text(opening);
+        self.write_text(" ");
+        self.write_list(list);
+        self.write_text(")");
+        self.pending_here_documents = pending;
     }
 
-    fn pipeline(&mut self, pipeline: &Pipeline) {
+    fn write_pipeline(&mut self, pipeline: &Pipeline) {
         if pipeline.is_timed {
-            self.push("time ");
+            self.write_text("time ");
         }
         if pipeline.is_negated {
-            self.push("! ");
+            self.write_text("! ");
         }
         for (number, command) in pipeline.commands.iter().enumerate() {
             if number > 0 {
-                self.push(" | ");
+                self.write_text(" | ");
             }
-            self.command(command);
+            self.write_command(command);
         }
     }
 
-    fn command(&mut self, command: &Command) {
+    fn write_command(&mut self, command: &ShellCommand) {
         match &command.kind {
             CommandKind::Simple { assignments, words } => {
-                self.assignments(assignments);
-                self.words(words);
+                self.write_assignments(assignments);
+                self.write_words(words);
             }
             CommandKind::Declare { assignments, program, arguments } => {
-                self.assignments(assignments);
-                self.push(program);
-                self.arguments(arguments);
+                self.write_assignments(assignments);
+                self.write_text(program);
+                self.write_arguments(arguments);
             }
-            CommandKind::Group(list) => self.block("{", list, "}"),
-            CommandKind::Subshell(list) => self.block("(", list, ")"),
-            CommandKind::If { branches, otherwise } => self.branches(branches, otherwise.as_deref()),
+            CommandKind::Group(list) => self.write_block("{", list, "}"),
+            CommandKind::Subshell(list) => self.write_block("(", list, ")"),
+            CommandKind::If { branches, otherwise } => self.write_if_branches(branches, otherwise.as_deref()),
             CommandKind::Loop { is_until, condition, body } => {
-                self.block(if *is_until { "until" } else { "while" }, condition, "");
-                self.block("do", body, "done");
+                self.write_block(if *is_until { "until" } else { "while" }, condition, "");
+                self.write_block("do", body, "done");
             }
             CommandKind::For { name, words, body } => {
-                self.push(&format!("for {name}"));
+                self.write_text(&format!("for {name}"));
                 if let Some(words) = words {
-                    self.push(" in ");
-                    self.words(words);
+                    self.write_text(" in ");
+                    self.write_words(words);
                 }
-                self.line_break();
-                self.block("do", body, "done");
+                self.write_line_break();
+                self.write_block("do", body, "done");
             }
             CommandKind::ArithmeticFor { init, condition, step, body } => {
-                self.push("for ((");
+                self.write_text("for ((");
                 for (number, part) in [init, condition, step].into_iter().enumerate() {
-                    self.push(if number > 0 { ";" } else { "" });
-                    self.word(part, Place::Arithmetic);
+                    self.write_text(if number > 0 { ";" } else { "" });
+                    self.write_word(part, WordPrintContext::Arithmetic);
                 }
-                self.push("))");
-                self.line_break();
-                self.block("do", body, "done");
+                self.write_text("))");
+                self.write_line_break();
+                self.write_block("do", body, "done");
             }
-            CommandKind::Case { subject, arms } => self.case(subject, arms),
+            CommandKind::Case { subject, arms } => self.write_case(subject, arms),
             CommandKind::Function { name, body, is_keyword } => {
-                self.push(&if *is_keyword { format!("function {name} ") } else { format!("{name}() ") });
-                self.command(body);
+                self.write_text(&if *is_keyword { format!("function {name} ") } else { format!("{name}() ") });
+                self.write_command(body);
             }
             CommandKind::Condition(words) => {
-                self.push("[[ ");
-                self.words(words);
-                self.push("]]");
+                self.write_text("[[ ");
+                self.write_words(words);
+                self.write_text("]]");
             }
             CommandKind::Arithmetic(expression) => {
-                self.push("((");
-                self.word(expression, Place::Arithmetic);
-                self.push("))");
+                self.write_text("((");
+                self.write_word(expression, WordPrintContext::Arithmetic);
+                self.write_text("))");
             }
         }
         for redirect in &command.redirects {
-            self.redirect(redirect);
+            self.write_redirect(redirect);
         }
     }
 
-    fn branches(&mut self, branches: &[(Vec<Item>, Vec<Item>)], otherwise: Option<&[Item]>) {
+    fn write_if_branches(&mut self, branches: &[(Vec<AndOrList>, Vec<AndOrList>)], otherwise: Option<&[AndOrList]>) {
         for (number, (condition, body)) in branches.iter().enumerate() {
-            self.block(if number == 0 { "if" } else { "elif" }, condition, "then");
-            self.block("", body, "");
+            self.write_block(if number == 0 { "if" } else { "elif" }, condition, "then");
+            self.write_block("", body, "");
         }
         if let Some(otherwise) = otherwise {
-            self.block("else", otherwise, "");
+            self.write_block("else", otherwise, "");
         }
-        self.push("fi");
+        self.write_text("fi");
     }
 
-    fn arguments(&mut self, arguments: &[Argument]) {
+    fn write_arguments(&mut self, arguments: &[DeclareArgument]) {
         for argument in arguments {
-            self.push(" ");
+            self.write_text(" ");
             match argument {
-                Argument::Word(word) => self.word(word, Place::Bare),
-                Argument::Assignment(assignment) => self.assignment(assignment),
+                DeclareArgument::Word(word) => self.write_word(word, WordPrintContext::Bare),
+                DeclareArgument::Assignment(assignment) => self.write_assignment(assignment),
             }
         }
     }
 
-    fn block(&mut self, opening: &str, list: &[Item], closing: &str) {
-        self.push(opening);
-        self.line_break();
-        self.list(list);
-        self.push(closing);
+    fn write_block(&mut self, opening: &str, list: &[AndOrList], closing: &str) {
+        self.write_text(opening);
+        self.write_line_break();
+        self.write_list(list);
+        self.write_text(closing);
     }
 
-    fn case(&mut self, subject: &Word, arms: &[Arm]) {
-        self.push("case ");
-        self.word(subject, Place::Bare);
-        self.push(" in");
-        self.line_break();
+    fn write_case(&mut self, subject: &ShellWord, arms: &[CaseArm]) {
+        self.write_text("case ");
+        self.write_word(subject, WordPrintContext::Bare);
+        self.write_text(" in");
+        self.write_line_break();
         for arm in arms {
             for (number, pattern) in arm.patterns.iter().enumerate() {
-                self.push(if number > 0 { " | " } else { "(" });
-                self.word(pattern, Place::Bare);
+                self.write_text(if number > 0 { " | " } else { "(" });
+                self.write_word(pattern, WordPrintContext::Bare);
             }
-            self.push(")");
-            self.line_break();
-            self.list(&arm.body);
-            self.push(match arm.end {
-                ArmEnd::Leave => ";;",
-                ArmEnd::FallThrough => ";&",
-                ArmEnd::TryNext => ";;&",
+            self.write_text(")");
+            self.write_line_break();
+            self.write_list(&arm.body);
+            self.write_text(match arm.end {
+                CaseArmEnd::Leave => ";;",
+                CaseArmEnd::FallThrough => ";&",
+                CaseArmEnd::TryNext => ";;&",
             });
-            self.line_break();
+            self.write_line_break();
         }
-        self.push("esac");
+        self.write_text("esac");
     }
 
-    fn words(&mut self, words: &[Word]) {
+    fn write_words(&mut self, words: &[ShellWord]) {
         for word in words {
-            self.word(word, Place::Bare);
-            self.push(" ");
+            self.write_word(word, WordPrintContext::Bare);
+            self.write_text(" ");
         }
     }
 
-    fn assignments(&mut self, assignments: &[Assignment]) {
+    fn write_assignments(&mut self, assignments: &[VariableAssignment]) {
         for assignment in assignments {
-            self.assignment(assignment);
-            self.push(" ");
+            self.write_assignment(assignment);
+            self.write_text(" ");
         }
     }
 
-    fn assignment(&mut self, assignment: &Assignment) {
-        self.push(&assignment.name);
+    fn write_assignment(&mut self, assignment: &VariableAssignment) {
+        self.write_text(&assignment.name);
         if let Some(index) = &assignment.index {
-            self.brackets(index);
+            self.write_subscript(index);
         }
-        self.push(if assignment.is_append { "+=" } else { "=" });
+        self.write_text(if assignment.is_append { "+=" } else { "=" });
         match &assignment.value {
-            AssignedValue::Word(word) => self.word(word, Place::Bare),
+            AssignedValue::Word(word) => self.write_word(word, WordPrintContext::Bare),
             AssignedValue::Array(elements) => {
-                self.push("(");
+                self.write_text("(");
                 for (index, word) in elements {
                     if let Some(index) = index {
-                        self.brackets(index);
-                        self.push("=");
+                        self.write_subscript(index);
+                        self.write_text("=");
                     }
-                    self.word(word, Place::Bare);
-                    self.push(" ");
+                    self.write_word(word, WordPrintContext::Bare);
+                    self.write_text(" ");
                 }
-                self.push(")");
+                self.write_text(")");
             }
         }
     }
 
-    fn redirect(&mut self, redirect: &Redirect) {
-        self.push(" ");
+    fn write_redirect(&mut self, redirect: &Redirect) {
+        self.write_text(" ");
         if let Some(descriptor) = redirect.descriptor {
-            self.push(&descriptor.to_string());
+            self.write_text(&descriptor.to_string());
         }
         let (operator, word) = match &redirect.kind {
             RedirectKind::Read(word) => ("<", word),
@@ -235,26 +235,26 @@ impl Printer {
             RedirectKind::WriteBoth(word) => ("&>", word),
             RedirectKind::AppendBoth(word) => ("&>>", word),
             RedirectKind::HereString(word) => ("<<<", word),
-            RedirectKind::Here(word) => return self.here(word),
+            RedirectKind::HereDocument(word) => return self.write_here_document(word),
         };
-        self.push(operator);
-        self.push(" ");
-        self.word(word, Place::Bare);
+        self.write_text(operator);
+        self.write_text(" ");
+        self.write_word(word, WordPrintContext::Bare);
     }
 
-    fn here(&mut self, word: &Word) {
-        self.ends += 1;
-        let end = format!("END{}", self.ends);
-        let mut body = Printer { ends: self.ends, ..Printer::default() };
-        if let [Part::Quoted(text)] = word.parts.as_slice() {
-            self.push(&format!("<<'{end}'"));
-            body.push(text);
+    fn write_here_document(&mut self, word: &ShellWord) {
+        self.here_document_count += 1;
+        let end = format!("END{}", self.here_document_count);
+        let mut body = ScriptPrinter { here_document_count: self.here_document_count, ..ScriptPrinter::default() };
+        if let [WordPart::Quoted(text)] = word.parts.as_slice() {
+            self.write_text(&format!("<<'{end}'"));
+            body.write_text(text);
         } else {
-            self.push(&format!("<<{end}"));
-            body.word(word, Place::Here);
+            self.write_text(&format!("<<{end}"));
+            body.write_word(word, WordPrintContext::Here);
         }
-        self.ends = body.ends;
+        self.here_document_count = body.here_document_count;
         let line_break = if body.text.is_empty() || body.text.ends_with('\n') { "" } else { "\n" };
-        self.pending.push(format!("{}{line_break}{end}\n", body.text));
+        self.pending_here_documents.push(format!("{}{line_break}{end}\n", body.text));
     }
 }

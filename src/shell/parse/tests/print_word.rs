@@ -1,11 +1,11 @@
 //! Formats words as shell text, in one of the many equivalent forms.
 
-use super::print::Printer;
-use crate::shell::syntax::{Index, Operation, Parameter, Part, ReplacePlace, Word};
+use super::print::ScriptPrinter;
+use crate::shell::syntax::{ArrayIndex, Parameter, ParameterOperation, ReplaceScope, ShellWord, WordPart};
 
 /// The context of a word, which decides how its quoted characters are written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum WordPrintContext {
     Bare,
     /// The pattern in a quoted expansion, as in `"${NAME#pattern}"`.
     Pattern,
@@ -18,8 +18,8 @@ pub(super) enum Place {
     Arithmetic,
 }
 
-impl Place {
-    fn of_word(self) -> Self {
+impl WordPrintContext {
+    fn context_of_default_word(self) -> Self {
         match self {
             Self::Bare | Self::Pattern => self,
             Self::Here | Self::HereWord => Self::HereWord,
@@ -27,154 +27,160 @@ impl Place {
         }
     }
 
-    fn of_pattern(self) -> Self {
+    fn context_of_pattern(self) -> Self {
         if self == Self::Bare { Self::Bare } else { Self::Pattern }
     }
 }
 
-impl Printer {
-    pub(super) fn word(&mut self, word: &Word, place: Place) {
+impl ScriptPrinter {
+    pub(super) fn write_word(&mut self, word: &ShellWord, place: WordPrintContext) {
         for part in &word.parts {
-            self.part(part, place);
+            self.write_word_part(part, place);
         }
     }
 
-    fn part(&mut self, part: &Part, place: Place) {
+    fn write_word_part(&mut self, part: &WordPart, place: WordPrintContext) {
         match part {
-            Part::Bare(text) => self.push(text),
-            Part::Quoted(text) => self.quoted(text, place),
-            Part::AnsiQuoted(text) => {
+            WordPart::Bare(text) => self.write_text(text),
+            WordPart::Quoted(text) => self.write_quoted_text(text, place),
+            WordPart::AnsiQuoted(text) => {
                 let escaped: String = text.bytes().map(|byte| format!("\\x{byte:02x}")).collect();
-                self.push(&format!("$'{escaped}'"));
+                self.write_text(&format!("$'{escaped}'"));
             }
-            Part::DoubleQuoted(parts) => {
-                let inner =
-                    if matches!(place, Place::DoubleWord | Place::HereWord) { Place::Inner } else { Place::Double };
-                self.push("\"");
+            WordPart::DoubleQuoted(parts) => {
+                let inner = if matches!(place, WordPrintContext::DoubleWord | WordPrintContext::HereWord) {
+                    WordPrintContext::Inner
+                } else {
+                    WordPrintContext::Double
+                };
+                self.write_text("\"");
                 for part in parts {
-                    self.part(part, inner);
+                    self.write_word_part(part, inner);
                 }
-                self.push("\"");
+                self.write_text("\"");
             }
-            Part::Parameter(parameter) => self.parameter(parameter, place),
-            Part::Substitution(list) => self.substitution("$(", list),
-            Part::Process(list) => self.substitution("<(", list),
-            Part::Arithmetic(expression) => {
-                self.push("$((");
-                self.word(expression, Place::Arithmetic);
-                self.push("))");
+            WordPart::Parameter(parameter) => self.write_parameter(parameter, place),
+            WordPart::Substitution(list) => self.write_substitution("$(", list),
+            WordPart::Process(list) => self.write_substitution("<(", list),
+            WordPart::Arithmetic(expression) => {
+                self.write_text("$((");
+                self.write_word(expression, WordPrintContext::Arithmetic);
+                self.write_text("))");
             }
         }
     }
 
-    fn quoted(&mut self, text: &str, place: Place) {
+    fn write_quoted_text(&mut self, text: &str, place: WordPrintContext) {
         match place {
-            Place::Bare | Place::Pattern => {
+            WordPrintContext::Bare | WordPrintContext::Pattern => {
                 let mut text = text;
                 if let (true, Some(first)) = (self.ends_in_dollar(), text.chars().next()) {
-                    self.push(&format!("\\{first}"));
+                    self.write_text(&format!("\\{first}"));
                     text = &text[first.len_utf8()..];
                 }
-                self.push(&format!("'{}'", text.replace('\'', r"'\''")));
+                self.write_text(&format!("'{}'", text.replace('\'', r"'\''")));
             }
-            Place::DoubleWord | Place::HereWord => {
-                self.push("\"");
-                self.escaped(text, "$`\\\"");
-                self.push("\"");
+            WordPrintContext::DoubleWord | WordPrintContext::HereWord => {
+                self.write_text("\"");
+                self.write_escaped_text(text, "$`\\\"");
+                self.write_text("\"");
             }
-            Place::Double | Place::Inner => self.escaped(text, "$`\\\""),
-            Place::Here | Place::Arithmetic => self.escaped(text, "$`\\"),
+            WordPrintContext::Double | WordPrintContext::Inner => self.write_escaped_text(text, "$`\\\""),
+            WordPrintContext::Here | WordPrintContext::Arithmetic => self.write_escaped_text(text, "$`\\"),
         }
     }
 
-    fn escaped(&mut self, text: &str, special_characters: &str) {
+    fn write_escaped_text(&mut self, text: &str, special_characters: &str) {
         for character in text.chars() {
             if special_characters.contains(character) {
-                self.push("\\");
+                self.write_text("\\");
             }
-            self.push(character.encode_utf8(&mut [0; 4]));
+            self.write_text(character.encode_utf8(&mut [0; 4]));
         }
     }
 
-    fn parameter(&mut self, parameter: &Parameter, place: Place) {
+    fn write_parameter(&mut self, parameter: &Parameter, place: WordPrintContext) {
         let is_special = !parameter.name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_');
-        if is_special && parameter.operation == Operation::Value {
+        if is_special && parameter.operation == ParameterOperation::Value {
             // A special parameter is written without braces, because bash splits `${*}$` differently from `$*$`.
-            return self.push(&format!("${}", parameter.name));
+            return self.write_text(&format!("${}", parameter.name));
         }
-        self.push("${");
+        self.write_text("${");
         match parameter.operation {
-            Operation::Length => self.push("#"),
-            Operation::Indirect | Operation::Keys | Operation::Names => self.push("!"),
+            ParameterOperation::Length => self.write_text("#"),
+            ParameterOperation::Indirect | ParameterOperation::Keys | ParameterOperation::Names => self.write_text("!"),
             _ => {}
         }
-        self.push(&parameter.name);
+        self.write_text(&parameter.name);
         match &parameter.index {
             None => {}
-            Some(Index::Each) => self.push("[@]"),
-            Some(Index::Joined) => self.push("[*]"),
-            Some(Index::At(index)) => self.brackets(index),
+            Some(ArrayIndex::Each) => self.write_text("[@]"),
+            Some(ArrayIndex::Joined) => self.write_text("[*]"),
+            Some(ArrayIndex::At(index)) => self.write_subscript(index),
         }
-        self.operation(&parameter.operation, place);
-        self.push("}");
+        self.write_parameter_operation(&parameter.operation, place);
+        self.write_text("}");
     }
 
-    pub(super) fn brackets(&mut self, index: &Word) {
-        self.push("[");
-        self.word(index, Place::Bare);
-        self.push("]");
+    pub(super) fn write_subscript(&mut self, index: &ShellWord) {
+        self.write_text("[");
+        self.write_word(index, WordPrintContext::Bare);
+        self.write_text("]");
     }
 
-    fn operation(&mut self, operation: &Operation, place: Place) {
-        let mut with_word = |operator: String, word: &Word, place: Place| {
-            self.push(&operator);
-            self.word(word, place);
+    fn write_parameter_operation(&mut self, operation: &ParameterOperation, place: WordPrintContext) {
+        let mut with_word = |operator: String, word: &ShellWord, place: WordPrintContext| {
+            self.write_text(&operator);
+            self.write_word(word, place);
         };
         let colon = |with_colon: bool| if with_colon { ":" } else { "" };
         match operation {
-            Operation::Value | Operation::Length | Operation::Indirect | Operation::Keys => {}
-            Operation::Names => self.push("*"),
-            Operation::Default { with_colon, word } => {
-                with_word(format!("{}-", colon(*with_colon)), word, place.of_word());
+            ParameterOperation::Value
+            | ParameterOperation::Length
+            | ParameterOperation::Indirect
+            | ParameterOperation::Keys => {}
+            ParameterOperation::Names => self.write_text("*"),
+            ParameterOperation::Default { with_colon, word } => {
+                with_word(format!("{}-", colon(*with_colon)), word, place.context_of_default_word());
             }
-            Operation::Assign { with_colon, word } => {
-                with_word(format!("{}=", colon(*with_colon)), word, place.of_word());
+            ParameterOperation::Assign { with_colon, word } => {
+                with_word(format!("{}=", colon(*with_colon)), word, place.context_of_default_word());
             }
-            Operation::Require { with_colon, word } => {
-                with_word(format!("{}?", colon(*with_colon)), word, place.of_word());
+            ParameterOperation::Require { with_colon, word } => {
+                with_word(format!("{}?", colon(*with_colon)), word, place.context_of_default_word());
             }
-            Operation::Alternative { with_colon, word } => {
-                with_word(format!("{}+", colon(*with_colon)), word, place.of_word());
+            ParameterOperation::Alternative { with_colon, word } => {
+                with_word(format!("{}+", colon(*with_colon)), word, place.context_of_default_word());
             }
-            Operation::RemovePrefix { is_longest, pattern } => {
-                with_word("#".repeat(1 + usize::from(*is_longest)), pattern, place.of_pattern());
+            ParameterOperation::RemovePrefix { is_longest, pattern } => {
+                with_word("#".repeat(1 + usize::from(*is_longest)), pattern, place.context_of_pattern());
             }
-            Operation::RemoveSuffix { is_longest, pattern } => {
-                with_word("%".repeat(1 + usize::from(*is_longest)), pattern, place.of_pattern());
+            ParameterOperation::RemoveSuffix { is_longest, pattern } => {
+                with_word("%".repeat(1 + usize::from(*is_longest)), pattern, place.context_of_pattern());
             }
-            Operation::Replace { place: ReplacePlace::First, pattern, .. } if pattern.parts.is_empty() => {
-                self.push("/");
+            ParameterOperation::Replace { place: ReplaceScope::First, pattern, .. } if pattern.parts.is_empty() => {
+                self.write_text("/");
             }
-            Operation::Replace { place: replaced, pattern, with } => {
+            ParameterOperation::Replace { place: replaced, pattern, with } => {
                 let operator = match replaced {
-                    ReplacePlace::First => "/",
-                    ReplacePlace::All => "//",
-                    ReplacePlace::Start => "/#",
-                    ReplacePlace::End => "/%",
+                    ReplaceScope::First => "/",
+                    ReplaceScope::All => "//",
+                    ReplaceScope::Start => "/#",
+                    ReplaceScope::End => "/%",
                 };
-                with_word(operator.to_owned(), pattern, place.of_pattern());
-                with_word("/".to_owned(), with, place.of_pattern());
+                with_word(operator.to_owned(), pattern, place.context_of_pattern());
+                with_word("/".to_owned(), with, place.context_of_pattern());
             }
-            Operation::Substring { offset, length } => {
-                with_word(":".to_owned(), offset, Place::Arithmetic);
+            ParameterOperation::Substring { offset, length } => {
+                with_word(":".to_owned(), offset, WordPrintContext::Arithmetic);
                 if let Some(length) = length {
-                    with_word(":".to_owned(), length, Place::Arithmetic);
+                    with_word(":".to_owned(), length, WordPrintContext::Arithmetic);
                 }
             }
-            Operation::Case { is_upper, is_all } => {
-                self.push(&if *is_upper { "^" } else { "," }.repeat(1 + usize::from(*is_all)));
+            ParameterOperation::Case { is_upper, is_all } => {
+                self.write_text(&if *is_upper { "^" } else { "," }.repeat(1 + usize::from(*is_all)));
             }
-            Operation::Other => self.push("@other"),
+            ParameterOperation::Other => self.write_text("@other"),
         }
     }
 }

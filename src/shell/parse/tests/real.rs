@@ -55,7 +55,7 @@ fn shipped_scripts_are_read_whole() {
     for file in files {
         for script in extract_scripts(&std::fs::read_to_string(&file).unwrap()) {
             let parsed = parse(&script, Dialect::Bash);
-            assert_eq!(parsed.broken, None, "{}: {script}", file.display());
+            assert_eq!(parsed.syntax_error, None, "{}: {script}", file.display());
             assert!(!parsed.list.is_empty());
             count += 1;
         }
@@ -77,7 +77,7 @@ fn scripts_of_start_cases_parse_without_errors() {
         };
         let script = command[index + 1].as_str().unwrap();
         for dialect in [Dialect::Posix, Dialect::Bash] {
-            assert_eq!(parse(script, dialect).broken, None, "{name}: {script}");
+            assert_eq!(parse(script, dialect).syntax_error, None, "{name}: {script}");
         }
         count += 1;
     }

@@ -3,7 +3,7 @@
 use std::process::{Output, Stdio};
 
 use crate::left_out::left_out;
-use crate::shell::testing::real_program;
+use crate::shell::testing::command_for_installed_program;
 
 const PATH: &str = "/usr/bin:/bin";
 pub(super) const BASH: &[&str] = &["bash"];
@@ -27,7 +27,7 @@ fn run_script_in_shell(shell: &[&str], options: &[&str], script: &str) -> Output
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("script");
     std::fs::write(&file, script).unwrap();
-    let mut command = real_program(shell[0]);
+    let mut command = command_for_installed_program(shell[0]);
     command.args(&shell[1..]).args(options).arg("script").current_dir(&folder);
     command.env_clear().env("PATH", PATH).env("LC_ALL", "C.UTF-8").stdin(Stdio::null());
     command.output().unwrap()

@@ -1,31 +1,33 @@
 //! Tests of the syntax trees that the parser produces.
 
 use super::super::parse;
-use super::print::print;
+use super::print::format_script;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{Argument, AssignedValue, Command, CommandKind, Operation, Part, RedirectKind, Word};
+use crate::shell::syntax::{
+    AssignedValue, CommandKind, DeclareArgument, ParameterOperation, RedirectKind, ShellCommand, ShellWord, WordPart,
+};
 
 #[track_caller]
-fn parse_commands(script: &str) -> Vec<Command> {
+fn parse_commands(script: &str) -> Vec<ShellCommand> {
     let parsed = parse(script, Dialect::Bash);
-    assert_eq!(parsed.broken, None, "{script}");
+    assert_eq!(parsed.syntax_error, None, "{script}");
     parsed.list.into_iter().map(|item| item.first.commands.into_iter().next().unwrap()).collect()
 }
 
 #[track_caller]
-fn parse_first_argument(script: &str) -> Vec<Part> {
+fn parse_first_argument(script: &str) -> Vec<WordPart> {
     match parse_commands(script).remove(0).kind {
         CommandKind::Simple { mut words, .. } => words.remove(1).parts,
         other => panic!("{other:?}"),
     }
 }
 
-fn bare_part(text: &str) -> Part {
-    Part::Bare(text.to_owned())
+fn bare_part(text: &str) -> WordPart {
+    WordPart::Bare(text.to_owned())
 }
 
-fn quoted_part(text: &str) -> Part {
-    Part::Quoted(text.to_owned())
+fn quoted_part(text: &str) -> WordPart {
+    WordPart::Quoted(text.to_owned())
 }
 
 /// Each command has its source line number, even after here-documents, line continuations and substitutions.
@@ -36,7 +38,7 @@ fn commands_have_their_source_line_numbers() {
     assert_eq!(lines, [1, 4, 6, 6, 11, 13]);
     for script in ["a\n: $(\n\nb)", "a\n: `\n\nb`", "cat <<E\n1\n$(\nb)\nE\n", "cat <<-E\n\t1\\\n\t$(b\n)\nE\n"] {
         let list = match find_substitution_in_last_command(script) {
-            Part::Substitution(list) => list,
+            WordPart::Substitution(list) => list,
             other => panic!("{other:?}"),
         };
         let expected = 1 + script.chars().take_while(|next| *next != 'b').filter(|next| *next == '\n').count();
@@ -44,12 +46,12 @@ fn commands_have_their_source_line_numbers() {
     }
 }
 
-fn find_substitution_in_last_command(script: &str) -> Part {
+fn find_substitution_in_last_command(script: &str) -> WordPart {
     let command = parse_commands(script).pop().unwrap();
     match (command.redirects.as_slice(), command.kind) {
         ([redirect], _) => match &redirect.kind {
-            RedirectKind::Here(word) => {
-                word.parts.iter().find(|part| matches!(part, Part::Substitution(_))).unwrap().clone()
+            RedirectKind::HereDocument(word) => {
+                word.parts.iter().find(|part| matches!(part, WordPart::Substitution(_))).unwrap().clone()
             }
             other => panic!("{other:?}"),
         },
@@ -62,11 +64,14 @@ fn find_substitution_in_last_command(script: &str) -> Part {
 fn quotes_are_distinguished() {
     assert_eq!(
         parse_first_argument("a b'c'\\d\"e\"''"),
-        [bare_part("b"), quoted_part("cd"), Part::DoubleQuoted(vec![quoted_part("e")]), quoted_part("")]
+        [bare_part("b"), quoted_part("cd"), WordPart::DoubleQuoted(vec![quoted_part("e")]), quoted_part("")]
     );
-    assert_eq!(parse_first_argument("a \"\\$\\`\\\\\\\"\\a'\""), [Part::DoubleQuoted(vec![quoted_part("$`\\\"\\a'")])]);
-    assert_eq!(parse_first_argument("a $'\\n\\x41\\101\\'\\\\\\z'"), [Part::AnsiQuoted("\nAA'\\\\z".to_owned())]);
-    assert_eq!(parse_first_argument("a $'b\\0c'"), [Part::AnsiQuoted("b".to_owned())]);
+    assert_eq!(
+        parse_first_argument("a \"\\$\\`\\\\\\\"\\a'\""),
+        [WordPart::DoubleQuoted(vec![quoted_part("$`\\\"\\a'")])]
+    );
+    assert_eq!(parse_first_argument("a $'\\n\\x41\\101\\'\\\\\\z'"), [WordPart::AnsiQuoted("\nAA'\\\\z".to_owned())]);
+    assert_eq!(parse_first_argument("a $'b\\0c'"), [WordPart::AnsiQuoted("b".to_owned())]);
     assert_eq!(parse_first_argument("a ~/{b,c}*\\\n?"), [bare_part("~/{b,c}*?")]);
     assert_eq!(parse_first_argument("a b\r\n"), [bare_part("b\r")]);
     assert_eq!(parse_first_argument("a $ $"), [bare_part("$")]);
@@ -75,26 +80,29 @@ fn quotes_are_distinguished() {
 #[test]
 fn operations_are_distinguished() {
     let operation = |script: &str| match parse_first_argument(&format!("a {script}")).remove(0) {
-        Part::Parameter(parameter) => (parameter.name, parameter.operation),
+        WordPart::Parameter(parameter) => (parameter.name, parameter.operation),
         other => panic!("{other:?}"),
     };
-    let expected = |name: &str, operation: Operation| (name.to_owned(), operation);
-    let text = |text: &str| Word { parts: vec![bare_part(text)] };
-    assert_eq!(operation("${#}"), expected("#", Operation::Value));
-    assert_eq!(operation("${##}"), expected("#", Operation::Length));
-    assert_eq!(operation("${#-b}"), expected("#", Operation::Default { with_colon: false, word: text("b") }));
-    assert_eq!(operation("${!}"), expected("!", Operation::Value));
-    assert_eq!(operation("${!:-b}"), expected("!", Operation::Default { with_colon: true, word: text("b") }));
-    assert_eq!(operation("${!b}"), expected("b", Operation::Indirect));
-    assert_eq!(operation("${!b@}"), expected("b", Operation::Names));
-    assert_eq!(operation("${!b[@]}"), expected("b", Operation::Keys));
-    assert_eq!(operation("${-}"), expected("-", Operation::Value));
-    assert_eq!(operation("${10}"), expected("10", Operation::Value));
-    assert_eq!(operation("$10"), expected("1", Operation::Value));
-    assert_eq!(operation("${x##a}"), expected("x", Operation::RemovePrefix { is_longest: true, pattern: text("a") }));
-    assert_eq!(operation("${x,,}"), expected("x", Operation::Case { is_upper: false, is_all: true }));
+    let expected = |name: &str, operation: ParameterOperation| (name.to_owned(), operation);
+    let text = |text: &str| ShellWord { parts: vec![bare_part(text)] };
+    assert_eq!(operation("${#}"), expected("#", ParameterOperation::Value));
+    assert_eq!(operation("${##}"), expected("#", ParameterOperation::Length));
+    assert_eq!(operation("${#-b}"), expected("#", ParameterOperation::Default { with_colon: false, word: text("b") }));
+    assert_eq!(operation("${!}"), expected("!", ParameterOperation::Value));
+    assert_eq!(operation("${!:-b}"), expected("!", ParameterOperation::Default { with_colon: true, word: text("b") }));
+    assert_eq!(operation("${!b}"), expected("b", ParameterOperation::Indirect));
+    assert_eq!(operation("${!b@}"), expected("b", ParameterOperation::Names));
+    assert_eq!(operation("${!b[@]}"), expected("b", ParameterOperation::Keys));
+    assert_eq!(operation("${-}"), expected("-", ParameterOperation::Value));
+    assert_eq!(operation("${10}"), expected("10", ParameterOperation::Value));
+    assert_eq!(operation("$10"), expected("1", ParameterOperation::Value));
+    assert_eq!(
+        operation("${x##a}"),
+        expected("x", ParameterOperation::RemovePrefix { is_longest: true, pattern: text("a") })
+    );
+    assert_eq!(operation("${x,,}"), expected("x", ParameterOperation::Case { is_upper: false, is_all: true }));
     for other in ["${x,,a}", "${x@Q}"] {
-        assert_eq!(operation(other), expected("x", Operation::Other), "{other}");
+        assert_eq!(operation(other), expected("x", ParameterOperation::Other), "{other}");
     }
 }
 
@@ -108,9 +116,9 @@ fn arguments_of_local_are_parsed_as_assignments() {
     let kinds: Vec<&str> = arguments
         .iter()
         .map(|argument| match argument {
-            Argument::Word(_) => "word",
-            Argument::Assignment(assignment) if matches!(assignment.value, AssignedValue::Array(_)) => "array",
-            Argument::Assignment(_) => "assignment",
+            DeclareArgument::Word(_) => "word",
+            DeclareArgument::Assignment(assignment) if matches!(assignment.value, AssignedValue::Array(_)) => "array",
+            DeclareArgument::Assignment(_) => "assignment",
         })
         .collect();
     assert_eq!(kinds, ["word", "array", "assignment", "word", "word"]);
@@ -124,7 +132,7 @@ fn duplicating_redirects_have_explicit_descriptors() {
         assert_eq!(command.redirects[0].descriptor, Some(expected), "{script}");
     }
     let script = "a >&f 2>/dev/null <<E\nb\nE\n";
-    assert_eq!(print(&parse(script, Dialect::Bash).list), "a  &> f 2> /dev/null <<'END1'\nb\nEND1\n");
+    assert_eq!(format_script(&parse(script, Dialect::Bash).list), "a  &> f 2> /dev/null <<'END1'\nb\nEND1\n");
 }
 
 /// Each case puts bash-only syntax on the third line, and the parser must report that line.
@@ -169,7 +177,7 @@ fn first_bash_only_line_is_noted() {
         "export() { :; }",
     ] {
         let parsed = parse(&format!("a\na\n{script}\n[[ a ]]"), Dialect::Posix);
-        assert_eq!((parsed.broken, parsed.bash_only), (None, Some(3)), "{script}");
+        assert_eq!((parsed.syntax_error, parsed.first_bash_only_line), (None, Some(3)), "{script}");
     }
 }
 
@@ -177,7 +185,7 @@ fn first_bash_only_line_is_noted() {
 fn lines_before_the_broken_one_are_read() {
     let parsed = parse("a\nb; c\nd; if\nx; then", Dialect::Bash);
     assert_eq!(parsed.list.len(), 3);
-    assert_eq!(parsed.broken.unwrap().to_string(), "line 4: the script ends inside a command");
+    assert_eq!(parsed.syntax_error.unwrap().to_string(), "line 4: the script ends inside a command");
     for (script, message) in [
         ("if a; then b", "line 1: `if` without `fi`"),
         ("\n\nwhile a", "line 3: `while` without `do`"),
@@ -188,13 +196,13 @@ fn lines_before_the_broken_one_are_read() {
         ("(a) secret_word", "line 1: unexpected word"),
         ("a >", "line 1: the script ends inside a command"),
     ] {
-        assert_eq!(parse(script, Dialect::Bash).broken.unwrap().to_string(), message, "{script}");
+        assert_eq!(parse(script, Dialect::Bash).syntax_error.unwrap().to_string(), message, "{script}");
     }
 }
 
 #[test]
 fn extended_globs_need_shopt_on_an_earlier_line() {
     let script = "shopt -s extglob\ncase a in @(a|b) | !(c)) : ;; esac; a +(b|'c')d";
-    assert_eq!(parse(script, Dialect::Bash).broken, None);
-    assert!(parse(&script.replace('\n', ";"), Dialect::Bash).broken.is_some_and(|broken| !broken.is_certain));
+    assert_eq!(parse(script, Dialect::Bash).syntax_error, None);
+    assert!(parse(&script.replace('\n', ";"), Dialect::Bash).syntax_error.is_some_and(|broken| !broken.is_certain));
 }

@@ -2,12 +2,12 @@
 
 use regex::Regex;
 
-use crate::shell::run::content::Content;
-use crate::shell::run::start::Start;
-use crate::shell::text::{Piece, Shape, Text};
+use crate::shell::run::content::FileContent;
+use crate::shell::run::start::ServerStart;
+use crate::shell::text::{PartialText, TextPiece, TextShape};
 
 /// Returns true if `words`, a real server's command line, matches the predicted `start`.
-pub(super) fn allows_words(start: &Start, words: &[String]) -> bool {
+pub(super) fn start_matches_real_words(start: &ServerStart, words: &[String]) -> bool {
     let mut pattern = String::from("^");
     for index in 0..=start.words.len() {
         for (_, group) in start.optional.iter().filter(|(before, _)| *before == index) {
@@ -18,26 +18,26 @@ pub(super) fn allows_words(start: &Start, words: &[String]) -> bool {
             pattern.extend([&to_regex(word), "\0"]);
         }
     }
-    pattern.push_str(if start.rest.is_some() { "(?s:.*)$" } else { "$" });
+    pattern.push_str(if start.unknown_tail.is_some() { "(?s:.*)$" } else { "$" });
     let joined_words: String = words.iter().map(|word| format!("{word}\0")).collect();
     Regex::new(&pattern).unwrap().is_match(&joined_words)
 }
 
 /// Returns true if `text`, a real file, matches the predicted `content`. If `content` has optional lines, empty lines
 /// are ignored.
-pub(super) fn allows_text(content: &Content, text: &str) -> bool {
-    if content.parts().iter().all(|part| part.is_certain) {
-        let whole = content.text().unwrap();
+pub(super) fn content_matches_real_text(content: &FileContent, text: &str) -> bool {
+    if content.segments().iter().all(|part| part.is_certain) {
+        let whole = content.text_if_certain().unwrap();
         return Regex::new(&format!("^{}$", to_regex(&whole))).unwrap().is_match(text);
     }
     let text = format!("\n{text}");
     let mut pattern = String::from("^\n*");
-    for part in content.parts() {
+    for part in content.segments() {
         if part.is_certain {
             pattern.push_str(&to_regex(&part.text));
             continue;
         }
-        for line in part.text.lines().unwrap() {
+        for line in part.text.split_before_line_breaks().unwrap() {
             pattern.extend(["(", &to_regex(&line), ")?"]);
         }
     }
@@ -45,18 +45,18 @@ pub(super) fn allows_text(content: &Content, text: &str) -> bool {
     Regex::new(&pattern).unwrap().is_match(&text)
 }
 
-fn to_regex(text: &Text) -> String {
+fn to_regex(text: &PartialText) -> String {
     let mut pattern = String::new();
     for piece in text.pieces() {
         match piece {
-            Piece::Known(known) => pattern.push_str(&regex::escape(known)),
-            Piece::Unknown(unknown) => pattern.push_str(match unknown.shape {
-                Shape::Word => "[A-Za-z0-9._:/][A-Za-z0-9._:/-]*",
-                Shape::Token => r"[^ \t\n\x00]+",
-                Shape::Field => r"[^ \t\n\x00]*",
-                Shape::Line => r"[^\n\x00]*",
-                Shape::Ended => r"[^\n\x00]*\n*",
-                Shape::Any => r"(?s:[^\x00]*)",
+            TextPiece::Known(known) => pattern.push_str(&regex::escape(known)),
+            TextPiece::Unknown(unknown) => pattern.push_str(match unknown.shape {
+                TextShape::Word => "[A-Za-z0-9._:/][A-Za-z0-9._:/-]*",
+                TextShape::Token => r"[^ \t\n\x00]+",
+                TextShape::Field => r"[^ \t\n\x00]*",
+                TextShape::Line => r"[^\n\x00]*",
+                TextShape::Ended => r"[^\n\x00]*\n*",
+                TextShape::Any => r"(?s:[^\x00]*)",
             }),
         }
     }

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::strategy::BoxedStrategy;
 
 /// Generates a script whose last command starts a server.
-pub(super) fn script(is_bash: bool) -> BoxedStrategy<String> {
+pub(super) fn arbitrary_start_script(is_bash: bool) -> BoxedStrategy<String> {
     let last = prop_oneof![
         1 => arbitrary_words().prop_map(|words| format!("nice redis-server {words} --port $PORT")),
         1 => arbitrary_words().prop_map(|words| format!("redis-server {words} &\nwait")),

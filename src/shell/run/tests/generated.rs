@@ -13,12 +13,12 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use wait_timeout::ChildExt as _;
 
-use super::SmallWorld;
-use super::allowed::{allows_text, allows_words};
-use super::generate::script;
+use super::FakeContainer;
+use super::allowed::{content_matches_real_text, start_matches_real_words};
+use super::generate::arbitrary_start_script;
 use crate::left_out::left_out;
-use crate::shell::run::start::Start;
-use crate::shell::run::world::AtPath;
+use crate::shell::run::start::ServerStart;
+use crate::shell::run::world::PathEntry;
 
 /// A fake `redis-server` that writes its arguments to `out` and kills the whole script, so that the files stay as they
 /// were at its start. `done` exists once all arguments are written. If several servers run at once, only one writes.
@@ -41,7 +41,7 @@ const SIGKILL: i32 = 9;
 const MAX_TIME: Duration = Duration::from_millis(100);
 
 /// The arguments of a real server start, and the content of `FILES` at that moment.
-struct Started {
+struct RealServerStart {
     words: Vec<String>,
     files: [Option<String>; FILES.len()],
 }
@@ -52,7 +52,7 @@ fn run_in_real_shell(
     script: &str,
     root: &Path,
     values: (Option<&str>, Option<&str>),
-) -> Option<Started> {
+) -> Option<RealServerStart> {
     for name in ["out", "done"] {
         let _ = std::fs::remove_file(root.join(name));
     }
@@ -95,7 +95,7 @@ fn run_in_real_shell(
     let files = FILES.map(|name| std::fs::read_to_string(data.join(name)).ok());
     // A file near the size limit comes from an endless loop that the limit interrupted.
     let is_broken = files.iter().flatten().any(|text| text.len() > 90_000);
-    (!is_broken).then_some(Started { words, files })
+    (!is_broken).then_some(RealServerStart { words, files })
 }
 
 /// Creates a temporary directory with the config files and the fake server that the scripts use.
@@ -105,7 +105,7 @@ fn create_script_folder() -> tempfile::TempDir {
     for name in ["bin", "cfg"] {
         std::fs::create_dir(root.join(name)).unwrap();
     }
-    let world = SmallWorld::at("");
+    let world = FakeContainer::with_root("");
     for (path, text) in &world.files {
         std::fs::write(root.join(path.trim_start_matches('/')), text).unwrap();
     }
@@ -120,14 +120,14 @@ fn create_script_folder() -> tempfile::TempDir {
 }
 
 /// Returns true if the real files in `started` match the files that `start` predicts.
-fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
+fn start_matches_real_files(world: &FakeContainer, start: &ServerStart, started: &RealServerStart) -> bool {
     for (name, real_text) in FILES.iter().zip(&started.files) {
         let path = format!("{}/data/{name}", world.root);
         let is_allowed = match (start.files.look_up_path(&path, world), real_text) {
-            (AtPath::File(content), Some(text)) => allows_text(&content, text),
-            (AtPath::File(_), None) => false,
-            (AtPath::Missing, real_text) => real_text.is_none(),
-            (AtPath::Folder | AtPath::Unknown(_), _) => true,
+            (PathEntry::File(content), Some(text)) => content_matches_real_text(&content, text),
+            (PathEntry::File(_), None) => false,
+            (PathEntry::Missing, real_text) => real_text.is_none(),
+            (PathEntry::Folder | PathEntry::Unknown(_), _) => true,
         };
         if !is_allowed {
             return false;
@@ -138,15 +138,17 @@ fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
 
 /// Returns true if one of the predicted server starts matches the real start; `None` if the interpreter can't follow
 /// the script.
-fn is_start_predicted(world: &SmallWorld, shell: &str, script: &str, started: &Started) -> Option<bool> {
+fn is_start_predicted(world: &FakeContainer, shell: &str, script: &str, started: &RealServerStart) -> Option<bool> {
     let mut words = vec!["redis-server".to_owned()];
     words.extend(started.words.iter().cloned());
     let mut is_believed = true;
-    for outcome in [world.run(shell, script), world.run_apart(shell, script)] {
-        if !outcome.hidden.is_empty() {
+    for outcome in [world.run_script(shell, script), world.run_script_with_separate_paths(shell, script)] {
+        if !outcome.unfollowed.is_empty() {
             return None;
         }
-        let matches_real_start = |start: &Start| allows_words(start, &words) && allows_files(world, start, started);
+        let matches_real_start = |start: &ServerStart| {
+            start_matches_real_words(start, &words) && start_matches_real_files(world, start, started)
+        };
         is_believed &= outcome.starts.iter().any(matches_real_start);
     }
     Some(is_believed)
@@ -173,12 +175,12 @@ fn assert_predicts_real_shells(is_bash: bool, shell: &str, shells: &'static [&[&
             Err(_) => left_out("generated scripts", &format!("{} is not installed", shell[0])),
         }
     }
-    let strategy = (script(is_bash), prop::sample::select(present), values(), values());
+    let strategy = (arbitrary_start_script(is_bash), prop::sample::select(present), values(), values());
     let result = TestRunner::new(config).run(&strategy, |(script, real, x, y)| {
         let script = script.replace("@/", &format!("{root}/"));
         let Some(started) = run_in_real_shell(real, &script, folder.path(), (x, y)) else { return Ok(()) };
         started_count.set(started_count.get() + 1);
-        if let Some(is_believed) = is_start_predicted(&SmallWorld::at(&root), shell, &script, &started) {
+        if let Some(is_believed) = is_start_predicted(&FakeContainer::with_root(&root), shell, &script, &started) {
             followed.set(followed.get() + 1);
             let (words, files) = (&started.words, &started.files);
             prop_assert!(is_believed, "{real:?}, X={x:?}, Y={y:?}: {words:?} with {files:?} after\n{script}");

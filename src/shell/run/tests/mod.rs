@@ -4,14 +4,14 @@ use crate::needs::Needs;
 use std::collections::BTreeMap;
 
 use crate::budget::Meter;
-use crate::shell::run::call::Call;
-use crate::shell::run::content::Content;
+use crate::shell::run::call::ExpandedCommand;
+use crate::shell::run::content::FileContent;
 use crate::shell::run::interpreter::Interpreter;
-use crate::shell::run::shared::Shared;
-use crate::shell::run::start::{After, Outcome};
-use crate::shell::run::state::State;
-use crate::shell::run::world::{AtPath, Known, World};
-use crate::shell::text::{Piece, Shape, Text, Unknown};
+use crate::shell::run::shared::CopyOnWrite;
+use crate::shell::run::start::{AfterServerStart, ScriptOutcome};
+use crate::shell::run::state::ShellState;
+use crate::shell::run::world::{ContainerAtStartup, KnownCommand, PathEntry};
+use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 
 mod allowed;
 mod generate;
@@ -20,7 +20,7 @@ mod generated;
 /// A fake container with a read-only directory `/cfg`, a directory `/data` of unknown content, and environment
 /// variables.
 #[derive(Default)]
-struct SmallWorld {
+struct FakeContainer {
     /// The path prefix of `/cfg` and `/data`, so that a real shell can run the same script in a temporary directory.
     root: String,
     files: BTreeMap<String, String>,
@@ -28,22 +28,22 @@ struct SmallWorld {
     meter: Meter,
 }
 
-impl World for SmallWorld {
-    fn meter(&self) -> &Meter {
+impl ContainerAtStartup for FakeContainer {
+    fn budget_meter(&self) -> &Meter {
         &self.meter
     }
 
-    fn look_up_path(&self, path: &str) -> AtPath {
+    fn look_up_path(&self, path: &str) -> PathEntry {
         let inner = path.strip_prefix(&self.root).unwrap_or(path);
         match self.files.get(inner) {
-            Some(text) => AtPath::File(Content::of_object(path, text.as_str().into())),
-            None if inner.starts_with("/cfg/") || inner.starts_with("/none") => AtPath::Missing,
-            None if ["/", "/cfg", "/data", "/tmp"].contains(&inner) => AtPath::Folder,
-            None => AtPath::Unknown(Needs::thing("{} of the image").with(path)),
+            Some(text) => PathEntry::File(FileContent::from_mounted_file(path, text.as_str().into())),
+            None if inner.starts_with("/cfg/") || inner.starts_with("/none") => PathEntry::Missing,
+            None if ["/", "/cfg", "/data", "/tmp"].contains(&inner) => PathEntry::Folder,
+            None => PathEntry::Unknown(Needs::thing("{} of the image").with(path)),
         }
     }
 
-    fn list(&self, folder: &str) -> Option<Vec<String>> {
+    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
         let inner = folder.strip_prefix(&self.root).unwrap_or(folder);
         let mut names = Vec::new();
         for path in self.files.keys() {
@@ -52,48 +52,48 @@ impl World for SmallWorld {
         (inner == "/cfg").then_some(names)
     }
 
-    fn is_given(&self, path: &str) -> bool {
+    fn is_in_read_only_mount(&self, path: &str) -> bool {
         path.strip_prefix(&self.root).unwrap_or(path).starts_with("/cfg")
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
         let inner = path.strip_prefix(&self.root).unwrap_or(path);
-        (!inner.starts_with("/image")).then_some(!self.is_given(path))
+        (!inner.starts_with("/image")).then_some(!self.is_in_read_only_mount(path))
     }
 
     fn is_executable(&self, path: &str) -> bool {
         !path.ends_with("plain.sh")
     }
 
-    fn locate(&self, path: &str) -> String {
+    fn locate_in_pod(&self, path: &str) -> String {
         path.to_owned()
     }
 
-    fn look_at_location(&self, location: &str) -> AtPath {
+    fn look_up_pod_location(&self, location: &str) -> PathEntry {
         self.look_up_path(location)
     }
 
-    fn variable(&self, name: &str) -> Text {
-        let shape = if name == "HOSTNAME" { Shape::Word } else { Shape::Any };
-        let unknown = || Unknown::new(shape, Needs::variable(name)).into();
-        self.variables.get(name).map_or_else(unknown, |value| Text::from(value.as_str()))
+    fn environment_variable(&self, name: &str) -> PartialText {
+        let shape = if name == "HOSTNAME" { TextShape::Word } else { TextShape::Any };
+        let unknown = || UnknownPiece::new(shape, Needs::variable(name)).into();
+        self.variables.get(name).map_or_else(unknown, |value| PartialText::from(value.as_str()))
     }
 
-    fn lacks_variable(&self, name: &str) -> bool {
+    fn is_variable_certainly_unset(&self, name: &str) -> bool {
         name == "NONE"
     }
 
-    fn shape_of_variable(&self, name: &str) -> Shape {
-        if name.ends_with("_HOST") { Shape::Word } else { Shape::Any }
+    fn shape_of_variable(&self, name: &str) -> TextShape {
+        if name.ends_with("_HOST") { TextShape::Word } else { TextShape::Any }
     }
 
-    fn known_command(&self, name: &str, _arguments: &[Text]) -> Option<Known> {
-        (name == "replace_in_file").then_some(Known::ReplacesInFile)
+    fn find_known_image_command(&self, name: &str, _arguments: &[PartialText]) -> Option<KnownCommand> {
+        (name == "replace_in_file").then_some(KnownCommand::ReplacesInFile)
     }
 }
 
-impl SmallWorld {
-    fn at(root: &str) -> Self {
+impl FakeContainer {
+    fn with_root(root: &str) -> Self {
         let mut world = Self { root: root.to_owned(), ..Self::default() };
         world.files.insert("/cfg/redis.conf".to_owned(), "maxmemory 1gb\nport 6379\n".to_owned());
         world.files.insert("/cfg/words.sh".to_owned(), "W=words\nf() { echo f $1; }\n".to_owned());
@@ -101,34 +101,34 @@ impl SmallWorld {
         world
     }
 
-    fn run(&self, shell: &str, script: &str) -> Outcome {
-        self.run_in(Interpreter::new(self), shell, script)
+    fn run_script(&self, shell: &str, script: &str) -> ScriptOutcome {
+        self.run_script_with_interpreter(Interpreter::new(self), shell, script)
     }
 
     /// Runs `script` and keeps the execution paths of its branches separate instead of joining them.
-    fn run_apart(&self, shell: &str, script: &str) -> Outcome {
-        self.run_in(Interpreter::apart(self), shell, script)
+    fn run_script_with_separate_paths(&self, shell: &str, script: &str) -> ScriptOutcome {
+        self.run_script_with_interpreter(Interpreter::with_separate_execution_paths(self), shell, script)
     }
 
-    fn run_in(&self, mut runner: Interpreter, shell: &str, script: &str) -> Outcome {
-        let words = [shell, "-c", script].map(Text::from).to_vec();
-        let state = State::new(Some(format!("{}/data", self.root)), Shared::default());
-        let end = runner.run_container(Call::program(words), state);
+    fn run_script_with_interpreter(&self, mut runner: Interpreter, shell: &str, script: &str) -> ScriptOutcome {
+        let words = [shell, "-c", script].map(PartialText::from).to_vec();
+        let state = ShellState::new(Some(format!("{}/data", self.root)), CopyOnWrite::default());
+        let end = runner.run_container_command(ExpandedCommand::from_manifest_words(words), state);
         runner.into_outcome(end)
     }
 }
 
-fn run(shell: &str, script: &str) -> Outcome {
-    SmallWorld::at("").run(shell, script)
+fn run_in_fake_container(shell: &str, script: &str) -> ScriptOutcome {
+    FakeContainer::with_root("").run_script(shell, script)
 }
 
 /// Formats `text` with its shape, such as `<Word>`, in place of each unknown piece.
-fn format_text(text: &Text) -> String {
+fn format_text(text: &PartialText) -> String {
     let mut shown = String::new();
     for piece in text.pieces() {
         match piece {
-            Piece::Known(known) => shown.push_str(known),
-            Piece::Unknown(unknown) => shown.extend(["<", &format!("{:?}", unknown.shape), ">"]),
+            TextPiece::Known(known) => shown.push_str(known),
+            TextPiece::Unknown(unknown) => shown.extend(["<", &format!("{:?}", unknown.shape), ">"]),
         }
     }
     shown
@@ -137,35 +137,35 @@ fn format_text(text: &Text) -> String {
 /// Asserts the command line of each predicted server start, followed by `?` and each missing input.
 #[track_caller]
 fn assert_starts(shell: &str, script: &str, expected: &[&str]) {
-    assert_eq!(format_starts(&run(shell, script)), expected, "{script}");
+    assert_eq!(format_starts(&run_in_fake_container(shell, script)), expected, "{script}");
 }
 
-fn format_starts(outcome: &Outcome) -> Vec<String> {
+fn format_starts(outcome: &ScriptOutcome) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for start in &outcome.starts {
         let mut words: Vec<String> = start.words.iter().map(format_text).collect();
-        words.extend(start.rest.as_ref().map(|_| "…".to_owned()));
+        words.extend(start.unknown_tail.as_ref().map(|_| "…".to_owned()));
         lines.push(words.join(" "));
     }
-    lines.extend(outcome.hidden.iter().map(|needs| format!("?{needs}")));
+    lines.extend(outcome.unfollowed.iter().map(|needs| format!("?{needs}")));
     lines
 }
 
 /// Asserts the content of the file at `path` when a server starts after `script`. Optional parts are in parentheses.
 #[track_caller]
 fn assert_file(shell: &str, script: &str, path: &str, expected: &str) {
-    let outcome = run(shell, &format!("{script}\nexec redis-server {path}"));
+    let outcome = run_in_fake_container(shell, &format!("{script}\nexec redis-server {path}"));
     let [start] = outcome.starts.as_slice() else { panic!("{:?}", outcome.starts) };
-    let actual = match start.files.look_up_path(path, &SmallWorld::default()) {
-        AtPath::File(content) => {
-            let part = |part: &super::content::Part| {
+    let actual = match start.files.look_up_path(path, &FakeContainer::default()) {
+        PathEntry::File(content) => {
+            let part = |part: &super::content::FileSegment| {
                 if part.is_certain { format_text(&part.text) } else { format!("({})", format_text(&part.text)) }
             };
-            content.parts().iter().map(part).collect()
+            content.segments().iter().map(part).collect()
         }
-        AtPath::Missing => "missing".to_owned(),
-        AtPath::Folder => "folder".to_owned(),
-        AtPath::Unknown(needs) => format!("?{needs}"),
+        PathEntry::Missing => "missing".to_owned(),
+        PathEntry::Folder => "folder".to_owned(),
+        PathEntry::Unknown(needs) => format!("?{needs}"),
     };
     assert_eq!(actual, expected, "{script}");
 }
@@ -207,7 +207,8 @@ fn branches_are_joined() {
 
 #[test]
 fn predicts_a_start_for_each_separate_execution_path() {
-    let apart = |script: &str| format_starts(&SmallWorld::at("").run_apart("sh", script));
+    let apart =
+        |script: &str| format_starts(&FakeContainer::with_root("").run_script_with_separate_paths("sh", script));
     let both = ["redis-server --port 1 --appendonly yes", "redis-server --port 1"];
     for branch in [
         "if [ $X = 1 ]; then E='--appendonly yes'; fi",
@@ -296,9 +297,9 @@ fn concurrent_writes_and_links_make_files_unknown() {
         "maxmemory 1gb\nport 6379\n",
     );
     assert_file("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
-    let outcome = run("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
-    let seen = outcome.starts[0].files.look_up_path("/data/r.conf", &SmallWorld::default());
-    assert!(matches!(seen, AtPath::Unknown(_)), "{seen:?}");
+    let outcome = run_in_fake_container("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
+    let seen = outcome.starts[0].files.look_up_path("/data/r.conf", &FakeContainer::default());
+    assert!(matches!(seen, PathEntry::Unknown(_)), "{seen:?}");
 }
 
 #[test]
@@ -352,8 +353,8 @@ fn passes_variables_and_arguments_to_child_programs() {
 fn predicts_later_starts_after_a_server_exits() {
     assert_starts("sh", "redis-server a || exec redis-server b", &["redis-server a", "redis-server b"]);
     assert_starts("sh", "redis-server a; exec redis-server b", &["redis-server a", "redis-server b"]);
-    let outcome = run("sh", "redis-server a; sleep 1");
-    assert_eq!(outcome.starts[0].after, After::GoesOn);
+    let outcome = run_in_fake_container("sh", "redis-server a; sleep 1");
+    assert_eq!(outcome.starts[0].after, AfterServerStart::ContinuesAfterExit);
     assert_starts("sh", "while :; do redis-server a; sleep 1; done", &["redis-server a"]);
     assert_starts("sh", "redis-server --check-system; exec redis-server b", &["redis-server b"]);
 }
@@ -401,17 +402,18 @@ fn a_failed_write_leaves_files_unchanged() {
 
 #[test]
 fn set_e_ends_the_script_whether_its_paths_are_joined_or_apart() {
-    let world = SmallWorld::at("");
+    let world = FakeContainer::with_root("");
     let script = "[ \"$A\" = a ] && B=b\nset -e\nfalse\nexec redis-server";
-    for outcome in [world.run("sh", script), world.run_apart("sh", script)] {
+    for outcome in [world.run_script("sh", script), world.run_script_with_separate_paths("sh", script)] {
         assert!(outcome.starts.is_empty(), "{:?}", outcome.starts);
     }
 }
 
 #[test]
 fn restores_shadowed_variables_on_each_execution_path() {
-    let world = SmallWorld::at("");
-    let outcome = world.run_apart("bash", "A=x; f() { [ $X ] && A=y; local A=1; }; f; exec redis-server \"$A\"");
+    let world = FakeContainer::with_root("");
+    let outcome = world
+        .run_script_with_separate_paths("bash", "A=x; f() { [ $X ] && A=y; local A=1; }; f; exec redis-server \"$A\"");
     assert_eq!(format_starts(&outcome), ["redis-server <Word>"]);
 }
 

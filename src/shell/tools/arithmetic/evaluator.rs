@@ -1,7 +1,7 @@
 //! Parses and evaluates a shell arithmetic expression in one pass.
 
-use super::token::{Token, plain_number, read_tokens};
-use super::variables::{MAX_LENGTH, Value, Variables};
+use super::token::{ArithmeticToken, parse_integer_constant, tokenize_expression};
+use super::variables::{ArithmeticValue, ArithmeticVariables, MAX_EXPRESSION_BYTES};
 use crate::shell::dialect::Dialect;
 
 /// The maximum nesting depth of parentheses, `? :` and variables whose values are expressions.
@@ -11,77 +11,77 @@ const MAX_DEPTH: usize = 40;
 const MAX_STEPS: usize = 1 << 14;
 
 /// The value of an expression; `None` if it is unknown.
-type Number = Option<i64>;
+type MaybeKnownNumber = Option<i64>;
 
 /// The effect of assignments in the current subexpression, which `&&`, `||` or `? :` may skip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Effect {
-    Takes,
-    MayTake,
+enum AssignmentEffect {
+    Applied,
+    MaybeApplied,
     Skipped,
 }
 
-pub(super) struct Evaluator<'v> {
-    variables: &'v mut dyn Variables,
+pub(super) struct ArithmeticEvaluator<'v> {
+    variables: &'v mut dyn ArithmeticVariables,
     dialect: Dialect,
     depth: usize,
     steps: usize,
 }
 
-impl<'v> Evaluator<'v> {
-    pub(super) fn new(variables: &'v mut dyn Variables, dialect: Dialect) -> Self {
+impl<'v> ArithmeticEvaluator<'v> {
+    pub(super) fn new(variables: &'v mut dyn ArithmeticVariables, dialect: Dialect) -> Self {
         Self { variables, dialect, depth: 0, steps: 0 }
     }
 
     /// Returns the value of `expression`; `None` if the expression is invalid or the shells disagree on it.
-    pub(super) fn evaluate(&mut self, expression: &str) -> Option<Number> {
-        self.evaluate_with(expression, Effect::Takes)
+    pub(super) fn evaluate(&mut self, expression: &str) -> Option<MaybeKnownNumber> {
+        self.evaluate_with_effect(expression, AssignmentEffect::Applied)
     }
 
-    fn evaluate_with(&mut self, expression: &str, effect: Effect) -> Option<Number> {
-        let tokens = read_tokens(expression, self.dialect)?;
+    fn evaluate_with_effect(&mut self, expression: &str, effect: AssignmentEffect) -> Option<MaybeKnownNumber> {
+        let tokens = tokenize_expression(expression, self.dialect)?;
         self.steps += tokens.len() + 1;
         if self.steps > MAX_STEPS {
             return None;
         }
-        if self.dialect == Dialect::Posix && hangs_on_order(&tokens) {
+        if self.dialect == Dialect::Posix && depends_on_evaluation_order(&tokens) {
             return None;
         }
         if tokens.is_empty() {
             return (self.dialect == Dialect::Bash).then_some(Some(0));
         }
-        let mut reader = Reader { evaluator: self, rest: &tokens, effect };
-        let value = reader.list()?;
+        let mut reader = ArithmeticParser { evaluator: self, rest: &tokens, effect };
+        let value = reader.evaluate_comma_list()?;
         reader.rest.is_empty().then_some(value)
     }
 
     /// Returns the numeric value of the variable `name`; `None` if the value is invalid or the shells disagree on it.
-    fn variable(&mut self, name: &str, effect: Effect) -> Option<Number> {
-        if effect == Effect::Skipped {
+    fn read_variable_as_number(&mut self, name: &str, effect: AssignmentEffect) -> Option<MaybeKnownNumber> {
+        if effect == AssignmentEffect::Skipped {
             return Some(None);
         }
         let text = match self.variables.get(name) {
-            Value::Unset => return Some(Some(0)),
-            Value::Unknown => return Some(None),
-            Value::Set(text) => text,
+            ArithmeticValue::Unset => return Some(Some(0)),
+            ArithmeticValue::Unknown => return Some(None),
+            ArithmeticValue::Set(text) => text,
         };
-        let Some(known) = text.known() else { return Some(None) };
+        let Some(known) = text.as_known_str() else { return Some(None) };
         let (is_negative, digits) = known.strip_prefix('-').map_or((false, known), |digits| (true, digits));
         if known.is_empty() {
             return Some(Some(0));
         }
         if digits.starts_with(|letter: char| letter.is_ascii_digit())
-            && let Some(number) = plain_number(digits)
+            && let Some(number) = parse_integer_constant(digits)
         {
             return Some(Some(if is_negative { -number } else { number }));
         }
-        if self.dialect == Dialect::Posix || known.len() > MAX_LENGTH {
+        if self.dialect == Dialect::Posix || known.len() > MAX_EXPRESSION_BYTES {
             return None;
         }
-        self.deeper(|evaluator| evaluator.evaluate_with(known, effect))
+        self.with_depth_limit(|evaluator| evaluator.evaluate_with_effect(known, effect))
     }
 
-    fn deeper<T>(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    fn with_depth_limit<T>(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
             return None;
         }
@@ -91,91 +91,100 @@ impl<'v> Evaluator<'v> {
         value
     }
 
-    fn assign(&mut self, name: &str, value: Number, effect: Effect) {
+    fn assign_variable(&mut self, name: &str, value: MaybeKnownNumber, effect: AssignmentEffect) {
         match effect {
-            Effect::Takes => self.variables.set(name, value),
-            Effect::MayTake => self.variables.set(name, None),
-            Effect::Skipped => {}
+            AssignmentEffect::Applied => self.variables.set(name, value),
+            AssignmentEffect::MaybeApplied => self.variables.set(name, None),
+            AssignmentEffect::Skipped => {}
         }
     }
 }
 
 /// Returns true if the expression both assigns a variable and uses it elsewhere, except for a single assignment at the
 /// start. The result then depends on the evaluation order, in which busybox differs from the other shells.
-fn hangs_on_order(tokens: &[Token]) -> bool {
-    let mut names = (1..tokens.len()).filter_map(|index| assigned_at(tokens, index)).peekable();
+fn depends_on_evaluation_order(tokens: &[ArithmeticToken]) -> bool {
+    let mut names = (1..tokens.len()).filter_map(|index| find_variable_assigned_at(tokens, index)).peekable();
     if names.peek().is_none() {
         return false;
     }
-    names.chain(assigned_at(tokens, 0)).any(|name| count_uses(tokens, name) > 1)
+    names.chain(find_variable_assigned_at(tokens, 0)).any(|name| count_variable_uses(tokens, name) > 1)
 }
 
 /// Returns the name of the variable if an assignment begins at `tokens[index]`.
-fn assigned_at<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
+fn find_variable_assigned_at<'a>(tokens: &[ArithmeticToken<'a>], index: usize) -> Option<&'a str> {
     match tokens.get(index..index + 2) {
-        Some([Token::Name(name), Token::Operator(operator)]) => is_assignment(operator).then_some(*name),
+        Some([ArithmeticToken::Name(name), ArithmeticToken::Operator(operator)]) => {
+            is_assignment_operator(operator).then_some(*name)
+        }
         _ => None,
     }
 }
 
-fn count_uses(tokens: &[Token], name: &str) -> usize {
-    tokens.iter().filter(|token| **token == Token::Name(name)).count()
+fn count_variable_uses(tokens: &[ArithmeticToken], name: &str) -> usize {
+    tokens.iter().filter(|token| **token == ArithmeticToken::Name(name)).count()
 }
 
-fn is_assignment(operator: &str) -> bool {
+fn is_assignment_operator(operator: &str) -> bool {
     operator.ends_with('=') && !matches!(operator, "==" | "<=" | ">=" | "!=")
 }
 
 /// A recursive-descent parser that evaluates the remaining tokens of an expression.
-struct Reader<'r, 't, 'v> {
-    evaluator: &'r mut Evaluator<'v>,
-    rest: &'t [Token<'t>],
-    effect: Effect,
+struct ArithmeticParser<'r, 't, 'v> {
+    evaluator: &'r mut ArithmeticEvaluator<'v>,
+    rest: &'t [ArithmeticToken<'t>],
+    effect: AssignmentEffect,
 }
 
-impl Reader<'_, '_, '_> {
+impl ArithmeticParser<'_, '_, '_> {
     /// Evaluates comma-separated expressions, and returns the value of the last.
-    fn list(&mut self) -> Option<Number> {
-        let mut value = self.assignment()?;
-        while self.take(",") {
+    fn evaluate_comma_list(&mut self) -> Option<MaybeKnownNumber> {
+        let mut value = self.evaluate_assignment()?;
+        while self.try_consume_operator(",") {
             if self.evaluator.dialect == Dialect::Posix {
                 return None;
             }
-            value = self.assignment()?;
+            value = self.evaluate_assignment()?;
         }
         Some(value)
     }
 
-    fn assignment(&mut self) -> Option<Number> {
-        if let [Token::Name(name), Token::Operator(operator), rest @ ..] = self.rest
-            && is_assignment(operator)
+    fn evaluate_assignment(&mut self) -> Option<MaybeKnownNumber> {
+        if let [ArithmeticToken::Name(name), ArithmeticToken::Operator(operator), rest @ ..] = self.rest
+            && is_assignment_operator(operator)
             && let Some(arithmetic) = operator.strip_suffix('=')
         {
             self.rest = rest;
-            let before = if arithmetic.is_empty() { None } else { Some(self.evaluator.variable(name, self.effect)?) };
-            let value = self.nested(Self::assignment)?;
+            let before = if arithmetic.is_empty() {
+                None
+            } else {
+                Some(self.evaluator.read_variable_as_number(name, self.effect)?)
+            };
+            let value = self.with_depth_limit(Self::evaluate_assignment)?;
             let value = match before {
                 None => value,
-                Some(before) => self.apply(arithmetic, before, value)?,
+                Some(before) => self.apply_binary_operator(arithmetic, before, value)?,
             };
-            self.evaluator.assign(name, value, self.effect);
+            self.evaluator.assign_variable(name, value, self.effect);
             return Some(value);
         }
-        self.choice()
+        self.evaluate_ternary()
     }
 
     /// Evaluates `condition ? if_true : if_false`.
-    fn choice(&mut self) -> Option<Number> {
-        let condition = self.binary(0)?;
-        if !self.take("?") {
+    fn evaluate_ternary(&mut self) -> Option<MaybeKnownNumber> {
+        let condition = self.evaluate_binary_operators(0)?;
+        if !self.try_consume_operator("?") {
             return Some(condition);
         }
         let is_true = condition.map(|condition| condition != 0);
-        let if_true = self.with_effect(is_true, |reader| reader.nested(Self::list))?;
-        if !self.take(":") {
+        let if_true =
+            self.evaluate_skippable_operand(is_true, |reader| reader.with_depth_limit(Self::evaluate_comma_list))?;
+        if !self.try_consume_operator(":") {
             return None;
         }
-        let if_false = self.with_effect(is_true.map(|is_true| !is_true), |reader| reader.nested(Self::choice))?;
+        let if_false = self.evaluate_skippable_operand(is_true.map(|is_true| !is_true), |reader| {
+            reader.with_depth_limit(Self::evaluate_ternary)
+        })?;
         Some(match is_true {
             Some(true) => if_true,
             Some(false) => if_false,
@@ -185,51 +194,54 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Evaluates the binary operators of this precedence level and of all higher levels.
-    fn binary(&mut self, precedence: usize) -> Option<Number> {
-        let Some(operators) = RANKS.get(precedence) else { return self.power() };
-        let mut lhs = self.binary(precedence + 1)?;
-        while let Some(operator) = operators.iter().find(|operator| self.take(operator)) {
+    fn evaluate_binary_operators(&mut self, precedence: usize) -> Option<MaybeKnownNumber> {
+        let Some(operators) = OPERATORS_BY_PRECEDENCE.get(precedence) else { return self.evaluate_power() };
+        let mut lhs = self.evaluate_binary_operators(precedence + 1)?;
+        while let Some(operator) = operators.iter().find(|operator| self.try_consume_operator(operator)) {
             let skips = match *operator {
                 "&&" => lhs.map(|lhs| lhs == 0),
                 "||" => lhs.map(|lhs| lhs != 0),
                 _ => Some(false),
             };
-            let rhs = self.with_effect(skips.map(|skips| !skips), |reader| reader.binary(precedence + 1))?;
+            let rhs = self.evaluate_skippable_operand(skips.map(|skips| !skips), |reader| {
+                reader.evaluate_binary_operators(precedence + 1)
+            })?;
             lhs = match (*operator, skips) {
                 ("&&", Some(true)) => Some(0),
                 ("||", Some(true)) => Some(1),
                 ("&&" | "||", Some(false)) => rhs.map(|rhs| i64::from(rhs != 0)),
                 ("&&" | "||", None) => None,
-                (operator, _) => self.apply(operator, lhs, rhs)?,
+                (operator, _) => self.apply_binary_operator(operator, lhs, rhs)?,
             };
         }
         Some(lhs)
     }
 
     /// Evaluates bash's `**`, which is right-associative.
-    fn power(&mut self) -> Option<Number> {
-        let base = self.unary()?;
-        if !self.take("**") {
+    fn evaluate_power(&mut self) -> Option<MaybeKnownNumber> {
+        let base = self.evaluate_unary_operators()?;
+        if !self.try_consume_operator("**") {
             return Some(base);
         }
         if self.evaluator.dialect == Dialect::Posix {
             return None;
         }
-        let exponent = self.nested(Self::power)?;
-        self.apply("**", base, exponent)
+        let exponent = self.with_depth_limit(Self::evaluate_power)?;
+        self.apply_binary_operator("**", base, exponent)
     }
 
-    fn unary(&mut self) -> Option<Number> {
-        if self.take("++") {
-            return self.step_before(1);
+    fn evaluate_unary_operators(&mut self) -> Option<MaybeKnownNumber> {
+        if self.try_consume_operator("++") {
+            return self.evaluate_prefix_increment(1);
         }
-        if self.take("--") {
-            return self.step_before(-1);
+        if self.try_consume_operator("--") {
+            return self.evaluate_prefix_increment(-1);
         }
-        let Some(operator) = ["!", "~", "-", "+"].into_iter().find(|operator| self.take(operator)) else {
-            return self.primary();
+        let Some(operator) = ["!", "~", "-", "+"].into_iter().find(|operator| self.try_consume_operator(operator))
+        else {
+            return self.evaluate_primary_expression();
         };
-        let value = self.nested(Self::unary)?;
+        let value = self.with_depth_limit(Self::evaluate_unary_operators)?;
         Some(match operator {
             "!" => value.map(|value| i64::from(value == 0)),
             "~" => value.map(|value| !value),
@@ -239,46 +251,47 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Evaluates bash's `++NAME` or `--NAME`, after the operator was consumed.
-    fn step_before(&mut self, delta: i64) -> Option<Number> {
-        let [Token::Name(name), rest @ ..] = self.rest else { return None };
+    fn evaluate_prefix_increment(&mut self, delta: i64) -> Option<MaybeKnownNumber> {
+        let [ArithmeticToken::Name(name), rest @ ..] = self.rest else { return None };
         self.rest = rest;
-        self.step(name, delta)
+        self.increment_variable(name, delta)
     }
 
-    fn step(&mut self, name: &str, delta: i64) -> Option<Number> {
+    fn increment_variable(&mut self, name: &str, delta: i64) -> Option<MaybeKnownNumber> {
         if self.evaluator.dialect == Dialect::Posix {
             return None;
         }
-        let value = self.evaluator.variable(name, self.effect)?.and_then(|value| value.checked_add(delta));
-        self.evaluator.assign(name, value, self.effect);
+        let value =
+            self.evaluator.read_variable_as_number(name, self.effect)?.and_then(|value| value.checked_add(delta));
+        self.evaluator.assign_variable(name, value, self.effect);
         Some(value)
     }
 
-    fn primary(&mut self) -> Option<Number> {
+    fn evaluate_primary_expression(&mut self) -> Option<MaybeKnownNumber> {
         let (token, rest) = self.rest.split_first()?;
         self.rest = rest;
         match token {
-            Token::Number(number) => Some(Some(*number)),
-            Token::Name(name) => {
-                let before = self.evaluator.variable(name, self.effect)?;
-                if self.take("++") {
-                    self.step(name, 1)?;
-                } else if self.take("--") {
-                    self.step(name, -1)?;
+            ArithmeticToken::Number(number) => Some(Some(*number)),
+            ArithmeticToken::Name(name) => {
+                let before = self.evaluator.read_variable_as_number(name, self.effect)?;
+                if self.try_consume_operator("++") {
+                    self.increment_variable(name, 1)?;
+                } else if self.try_consume_operator("--") {
+                    self.increment_variable(name, -1)?;
                 }
                 Some(before)
             }
-            Token::Operator("(") => {
-                let value = self.nested(Self::list)?;
-                self.take(")").then_some(value)
+            ArithmeticToken::Operator("(") => {
+                let value = self.with_depth_limit(Self::evaluate_comma_list)?;
+                self.try_consume_operator(")").then_some(value)
             }
-            Token::Operator(_) => None,
+            ArithmeticToken::Operator(_) => None,
         }
     }
 
-    fn take(&mut self, operator: &str) -> bool {
+    fn try_consume_operator(&mut self, operator: &str) -> bool {
         match self.rest {
-            [Token::Operator(next), rest @ ..] if *next == operator => {
+            [ArithmeticToken::Operator(next), rest @ ..] if *next == operator => {
                 self.rest = rest;
                 true
             }
@@ -286,7 +299,10 @@ impl Reader<'_, '_, '_> {
         }
     }
 
-    fn nested(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<Number>) -> Option<Number> {
+    fn with_depth_limit(
+        &mut self,
+        evaluate: impl FnOnce(&mut Self) -> Option<MaybeKnownNumber>,
+    ) -> Option<MaybeKnownNumber> {
         if self.evaluator.depth >= MAX_DEPTH {
             return None;
         }
@@ -297,17 +313,19 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Evaluates a subexpression that `&&`, `||` or `? :` may skip. `is_reached` is `None` if that is unknown.
-    fn with_effect(
+    fn evaluate_skippable_operand(
         &mut self,
         is_reached: Option<bool>,
-        evaluate: impl FnOnce(&mut Self) -> Option<Number>,
-    ) -> Option<Number> {
+        evaluate: impl FnOnce(&mut Self) -> Option<MaybeKnownNumber>,
+    ) -> Option<MaybeKnownNumber> {
         let before = self.effect;
         self.effect = match (before, is_reached) {
             // busybox performs assignments even in a skipped operand.
-            (Effect::Skipped, _) | (_, Some(false)) if self.evaluator.dialect == Dialect::Posix => Effect::MayTake,
-            (Effect::Skipped, _) | (_, Some(false)) => Effect::Skipped,
-            (_, None) => Effect::MayTake,
+            (AssignmentEffect::Skipped, _) | (_, Some(false)) if self.evaluator.dialect == Dialect::Posix => {
+                AssignmentEffect::MaybeApplied
+            }
+            (AssignmentEffect::Skipped, _) | (_, Some(false)) => AssignmentEffect::Skipped,
+            (_, None) => AssignmentEffect::MaybeApplied,
             (before, Some(true)) => before,
         };
         let value = evaluate(self);
@@ -317,17 +335,22 @@ impl Reader<'_, '_, '_> {
 
     /// Applies a binary operator; `None` on an error, such as a division by zero. An error in an operand that may be
     /// skipped gives an unknown number instead.
-    fn apply(&self, operator: &str, lhs: Number, rhs: Number) -> Option<Number> {
+    fn apply_binary_operator(
+        &self,
+        operator: &str,
+        lhs: MaybeKnownNumber,
+        rhs: MaybeKnownNumber,
+    ) -> Option<MaybeKnownNumber> {
         let (Some(lhs), Some(rhs)) = (lhs, rhs) else { return Some(None) };
-        let value = calculate(operator, lhs, rhs);
+        let value = checked_binary_operation(operator, lhs, rhs);
         // An error ends the evaluation; in busybox it does so even in a skipped operand.
-        let error_is_fatal = self.effect == Effect::Takes || self.evaluator.dialect == Dialect::Posix;
+        let error_is_fatal = self.effect == AssignmentEffect::Applied || self.evaluator.dialect == Dialect::Posix;
         if value.is_none() && error_is_fatal { None } else { Some(value) }
     }
 }
 
 /// The binary operators, grouped from the lowest precedence to the highest.
-const RANKS: [&[&str]; 10] = [
+const OPERATORS_BY_PRECEDENCE: [&[&str]; 10] = [
     &["||"],
     &["&&"],
     &["|"],
@@ -340,7 +363,7 @@ const RANKS: [&[&str]; 10] = [
     &["*", "/", "%"],
 ];
 
-fn calculate(operator: &str, lhs: i64, rhs: i64) -> Option<i64> {
+fn checked_binary_operation(operator: &str, lhs: i64, rhs: i64) -> Option<i64> {
     Some(match operator {
         "|" => lhs | rhs,
         "^" => lhs ^ rhs,

@@ -9,32 +9,36 @@ mod token;
 mod variables;
 
 use crate::shell::dialect::Dialect;
-use crate::shell::text::{Piece, Shape, Text};
-use evaluator::Evaluator;
-use variables::MAX_LENGTH;
-pub(crate) use variables::{Value, Variables};
+use crate::shell::text::{PartialText, TextPiece, TextShape};
+use evaluator::ArithmeticEvaluator;
+use variables::MAX_EXPRESSION_BYTES;
+pub(crate) use variables::{ArithmeticValue, ArithmeticVariables};
 
 /// Evaluates an already expanded `expression`; `None` if the result is unknown or the expression is invalid. If it
 /// can't be evaluated, each variable that it may assign is set to an unknown number.
-pub(crate) fn evaluate(expression: &Text, variables: &mut dyn Variables, dialect: Dialect) -> Option<i64> {
-    let known = expression.known().filter(|known| known.len() <= MAX_LENGTH);
-    let value = known.and_then(|known| Evaluator::new(variables, dialect).evaluate(known));
+pub(crate) fn evaluate_arithmetic(
+    expression: &PartialText,
+    variables: &mut dyn ArithmeticVariables,
+    dialect: Dialect,
+) -> Option<i64> {
+    let known = expression.as_known_str().filter(|known| known.len() <= MAX_EXPRESSION_BYTES);
+    let value = known.and_then(|known| ArithmeticEvaluator::new(variables, dialect).evaluate(known));
     let Some(value) = value else {
-        give_up(expression, variables);
+        mark_assigned_variables_unknown(expression, variables);
         return None;
     };
     value
 }
 
 /// Sets each variable that `expression` may assign to an unknown number.
-pub(super) fn give_up(expression: &Text, variables: &mut dyn Variables) {
+pub(super) fn mark_assigned_variables_unknown(expression: &PartialText, variables: &mut dyn ArithmeticVariables) {
     let mut known = String::new();
     for piece in expression.pieces() {
         match piece {
-            Piece::Known(piece) => known.push_str(piece),
-            Piece::Unknown(unknown) if unknown.shape == Shape::Word => known.push('0'),
-            Piece::Unknown(_) => {
-                variables.forget();
+            TextPiece::Known(piece) => known.push_str(piece),
+            TextPiece::Unknown(unknown) if unknown.shape == TextShape::Word => known.push('0'),
+            TextPiece::Unknown(_) => {
+                variables.mark_all_unknown();
                 known.push('0');
             }
         }
@@ -56,22 +60,23 @@ pub(super) mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     /// The variables of a test. Any variable that is not in the map is unset.
     #[derive(Default)]
-    pub(in crate::shell::tools) struct Set(pub(in crate::shell::tools) BTreeMap<String, Text>);
+    pub(in crate::shell::tools) struct Set(pub(in crate::shell::tools) BTreeMap<String, PartialText>);
 
-    impl Variables for Set {
-        fn get(&self, name: &str) -> Value {
-            self.0.get(name).map_or(Value::Unset, |value| Value::Set(value.clone()))
+    impl ArithmeticVariables for Set {
+        fn get(&self, name: &str) -> ArithmeticValue {
+            self.0.get(name).map_or(ArithmeticValue::Unset, |value| ArithmeticValue::Set(value.clone()))
         }
         fn set(&mut self, name: &str, value: Option<i64>) {
-            let text = value.map_or_else(|| Text::any(Needs::Budget), |value| value.to_string().into());
+            let text =
+                value.map_or_else(|| PartialText::fully_unknown(Needs::Budget), |value| value.to_string().into());
             self.0.insert(name.to_owned(), text);
         }
-        fn forget(&mut self) {
-            self.0.values_mut().for_each(|value| *value = Text::any(Needs::Budget));
+        fn mark_all_unknown(&mut self) {
+            self.0.values_mut().for_each(|value| *value = PartialText::fully_unknown(Needs::Budget));
         }
     }
 
@@ -79,8 +84,8 @@ pub(super) mod tests {
         let mut variables = Set::default();
         variables.0.insert("FIVE".into(), "5".into());
         variables.0.insert("NAME".into(), "FIVE".into());
-        variables.0.insert("X".into(), Unknown::new(Shape::Word, Needs::Budget).into());
-        evaluate(&expression.into(), &mut variables, dialect)
+        variables.0.insert("X".into(), UnknownPiece::new(TextShape::Word, Needs::Budget).into());
+        evaluate_arithmetic(&expression.into(), &mut variables, dialect)
     }
 
     #[track_caller]
@@ -128,15 +133,15 @@ pub(super) mod tests {
     #[test]
     fn assigns_variables() {
         let mut variables = Set::default();
-        assert_eq!(evaluate(&"a = (b = 2) + 1".into(), &mut variables, Dialect::Posix), Some(3));
-        assert_eq!(variables.get("a"), Value::Set("3".into()));
-        assert_eq!(evaluate(&"a += b".into(), &mut variables, Dialect::Posix), Some(5));
-        assert_eq!(evaluate(&"0 && (b = 7)".into(), &mut variables, Dialect::Bash), Some(0));
-        assert_eq!(variables.get("b"), Value::Set("2".into()));
+        assert_eq!(evaluate_arithmetic(&"a = (b = 2) + 1".into(), &mut variables, Dialect::Posix), Some(3));
+        assert_eq!(variables.get("a"), ArithmeticValue::Set("3".into()));
+        assert_eq!(evaluate_arithmetic(&"a += b".into(), &mut variables, Dialect::Posix), Some(5));
+        assert_eq!(evaluate_arithmetic(&"0 && (b = 7)".into(), &mut variables, Dialect::Bash), Some(0));
+        assert_eq!(variables.get("b"), ArithmeticValue::Set("2".into()));
         variables.set("unknown", None);
-        assert_eq!(evaluate(&"unknown && (b = 7)".into(), &mut variables, Dialect::Posix), None);
-        assert_eq!(variables.get("b"), Value::Set(Text::any(Needs::Budget)));
-        assert_eq!(evaluate(&"a = 1 +".into(), &mut variables, Dialect::Posix), None);
-        assert_eq!(variables.get("a"), Value::Set(Text::any(Needs::Budget)));
+        assert_eq!(evaluate_arithmetic(&"unknown && (b = 7)".into(), &mut variables, Dialect::Posix), None);
+        assert_eq!(variables.get("b"), ArithmeticValue::Set(PartialText::fully_unknown(Needs::Budget)));
+        assert_eq!(evaluate_arithmetic(&"a = 1 +".into(), &mut variables, Dialect::Posix), None);
+        assert_eq!(variables.get("a"), ArithmeticValue::Set(PartialText::fully_unknown(Needs::Budget)));
     }
 }

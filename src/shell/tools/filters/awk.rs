@@ -1,78 +1,79 @@
 //! Simulates `awk` for programs that only print fields, such as `/regex/ {print $2}`.
 
-use super::fields::Fields;
-use super::options::{Options, is_number};
+use super::fields::LineFields;
+use super::options::{FilterOptions, is_unsigned_integer};
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::lines::{Line, is_one_line, lines_of};
-use crate::shell::tools::regex::{Regex, Syntax};
-use crate::shell::tools::unseen::{MAX_OUTPUT, unseen};
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::lines::{TextLine, has_at_most_one_line, split_into_lines};
+use crate::shell::tools::regex::{Regex, RegexSyntax};
+use crate::shell::tools::unseen::{MAX_OUTPUT, make_unknown_text};
 
-fn read(arguments: &[Text]) -> Option<(Options, &Text)> {
+fn parse_options_and_program(arguments: &[PartialText]) -> Option<(FilterOptions, &PartialText)> {
     // The first operand after the options is the awk program.
-    let mut options = Options::parse(arguments, "", "Fv", None)?;
-    if options.operands.is_empty() {
+    let mut options = FilterOptions::parse(arguments, "", "Fv", None)?;
+    if options.operand_indices.is_empty() {
         return None;
     }
-    let program = options.operands.remove(0);
+    let program = options.operand_indices.remove(0);
     Some((options, arguments.get(program)?))
 }
 
-pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
-    let (options, _) = read(arguments)?;
+pub(super) fn find_input_file_indices(arguments: &[PartialText]) -> Option<Vec<usize>> {
+    let (options, _) = parse_options_and_program(arguments)?;
     // An operand of the form `name=value` assigns a variable and is not a file.
-    let assigns = options.operands.iter().any(|index| arguments.get(*index).is_none_or(|word| word.may_hold('=')));
-    (!assigns).then_some(options.operands)
+    let assigns =
+        options.operand_indices.iter().any(|index| arguments.get(*index).is_none_or(|word| word.may_contain('=')));
+    (!assigns).then_some(options.operand_indices)
 }
 
 /// Simulates `awk` on `input`; `None` if the program may do more than print, such as write a file.
-pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let (options, program) = read(arguments)?;
-    let known = program.known()?;
+pub(super) fn simulate_awk(arguments: &[PartialText], input: &PartialText, needs: &Needs) -> Option<CommandOutput> {
+    let (options, program) = parse_options_and_program(arguments)?;
+    let known = program.as_known_str()?;
     let is_harmless = !known.contains(['>', '|', '@'])
         && !["system", "getline", "close"].iter().any(|keyword| known.contains(keyword));
-    match Program::parse(known, &options).and_then(|program| program.apply(input, needs)) {
-        Some(output) => Some(Filtered::success(output)),
-        None => is_harmless.then(|| Filtered::unknown(needs)),
+    match AwkProgram::parse(known, &options).and_then(|program| program.compute_output(input, needs)) {
+        Some(output) => Some(CommandOutput::success(output)),
+        None => is_harmless.then(|| CommandOutput::unknown(needs)),
     }
 }
 
 /// A parsed awk program with one rule: the lines that it selects, and what it prints for each.
-struct Program {
-    guard: Guard,
-    separator: Separator,
+struct AwkProgram {
+    selector: LineSelector,
+    separator: FieldSeparator,
     /// The arguments of `print`, each a concatenation of items. If there are none, the whole line is printed.
-    items: Vec<Vec<Item>>,
+    items: Vec<Vec<PrintItem>>,
     exits: bool,
 }
 
-enum Guard {
+enum LineSelector {
     All,
     Match(Regex, bool),
     /// `NR==n` selects the line with this number.
-    Number(usize),
+    LineNumber(usize),
 }
 
-enum Item {
+enum PrintItem {
     Field(usize),
     /// `$NF`, the last field of the line.
     LastField,
     Literal(String),
 }
 
-impl Program {
-    fn parse(program: &str, options: &Options) -> Option<Self> {
-        if !options.has_only("F") || options.letters.len() > 1 {
+impl AwkProgram {
+    fn parse(program: &str, options: &FilterOptions) -> Option<Self> {
+        if !options.has_only_options("F") || options.letters.len() > 1 {
             return None;
         }
-        let separator = match options.value('F') {
-            Some(separator) => Separator::parse(separator.known()?)?,
-            None => Separator::Blanks,
+        let separator = match options.option_value('F') {
+            Some(separator) => FieldSeparator::parse(separator.as_known_str()?)?,
+            None => FieldSeparator::Blanks,
         };
-        let (guard, rest) = Guard::read(program.trim())?;
+        let (guard, rest) = LineSelector::parse_prefix(program.trim())?;
         let rest = rest.trim();
-        if rest.is_empty() && !matches!(guard, Guard::All) {
+        if rest.is_empty() && !matches!(guard, LineSelector::All) {
             return Some(Self { selector: guard, separator, items: Vec::new(), exits: false });
         }
         let action = rest.strip_prefix('{')?.strip_suffix('}')?.trim().trim_end_matches(';').trim();
@@ -81,29 +82,31 @@ impl Program {
             Some(_) => return None,
             None => (action, false),
         };
-        let items = read_items(print.strip_prefix("print")?)?;
-        Some(Self { guard, separator, items, exits })
+        let items = parse_print_arguments(print.strip_prefix("print")?)?;
+        Some(Self { selector: guard, separator, items, exits })
     }
 
-    fn apply(&self, input: &Text, needs: &Needs) -> Option<Text> {
-        let mut output = Text::default();
+    fn compute_output(&self, input: &PartialText, needs: &Needs) -> Option<PartialText> {
+        let mut output = PartialText::default();
         let mut size = 0;
-        for (index, line) in lines_of(input).iter().enumerate() {
-            size += self.measure_printed(&line.text);
+        for (index, line) in split_into_lines(input).iter().enumerate() {
+            size += self.max_printed_bytes(&line.text);
             if size > 4 * MAX_OUTPUT {
                 return None;
             }
-            match self.guard.holds(line, index + 1) {
-                Holds::Yes if line.is_certain() => self.print(&mut output, &line.text, needs),
-                Holds::No => continue,
+            match self.selector.test_line(line, index + 1) {
+                LineSelection::Yes if line.is_exactly_one_line() => {
+                    self.print_items_for_line(&mut output, &line.text, needs)
+                }
+                LineSelection::No => continue,
                 // With `exit` or `NR==n`, the program prints at most one line.
-                _ if self.exits || matches!(self.guard, Guard::Number(_)) => {
-                    output.push(&unseen(Shape::Ended, needs));
+                _ if self.exits || matches!(self.selector, LineSelector::LineNumber(_)) => {
+                    output.push_text(&make_unknown_text(TextShape::Ended, needs));
                     break;
                 }
-                Holds::Lost => return None,
-                _ if is_one_line(&line.text) => output.push(&unseen(Shape::Ended, needs)),
-                _ => output.push(&unseen(Shape::Any, needs)),
+                LineSelection::UnknownFromHere => return None,
+                _ if has_at_most_one_line(&line.text) => output.push_text(&make_unknown_text(TextShape::Ended, needs)),
+                _ => output.push_text(&make_unknown_text(TextShape::Any, needs)),
             }
             if self.exits {
                 break;
@@ -113,35 +116,37 @@ impl Program {
     }
 
     /// Returns an upper bound of the bytes that are printed for `line`, counting each field as the whole line.
-    fn measure_printed(&self, line: &Text) -> usize {
-        let whole = line.size() + 1;
+    fn max_printed_bytes(&self, line: &PartialText) -> usize {
+        let whole = line.size_in_bytes() + 1;
         let sizes = self.items.iter().flatten().map(|item| match item {
-            Item::Literal(text) => text.len() + 1,
-            Item::Field(_) | Item::LastField => whole,
+            PrintItem::Literal(text) => text.len() + 1,
+            PrintItem::Field(_) | PrintItem::LastField => whole,
         });
         sizes.sum::<usize>().max(whole)
     }
 
-    fn print(&self, output: &mut Text, line: &Text, needs: &Needs) {
+    fn print_items_for_line(&self, output: &mut PartialText, line: &PartialText, needs: &Needs) {
         if self.items.is_empty() {
-            output.push(line);
+            output.push_text(line);
         }
         let fields = match self.separator {
-            Separator::Blanks => Fields::at_blanks(line),
-            Separator::Char(_) if line.is_empty() => Fields { fields: Vec::new(), is_complete: true },
-            Separator::Char(separator) => Fields::at_each(line, separator),
+            FieldSeparator::Blanks => LineFields::split_at_blanks(line),
+            FieldSeparator::Char(_) if line.is_empty() => LineFields { fields: Vec::new(), is_complete: true },
+            FieldSeparator::Char(separator) => LineFields::split_at_delimiter(line, separator),
         };
         for (index, parts) in self.items.iter().enumerate() {
             output.push_str(if index == 0 { "" } else { " " });
             for part in parts {
                 let text = match part {
-                    Item::Literal(literal) => Some(literal.as_str().into()),
-                    Item::Field(0) => Some(line.clone()),
-                    Item::Field(number) => fields.field(*number),
-                    Item::LastField if fields.is_complete && fields.fields.is_empty() => Some(line.clone()),
-                    Item::LastField => fields.fields.last().filter(|_| fields.is_complete).cloned(),
+                    PrintItem::Literal(literal) => Some(literal.as_str().into()),
+                    PrintItem::Field(0) => Some(line.clone()),
+                    PrintItem::Field(number) => fields.field_by_number(*number),
+                    PrintItem::LastField if fields.is_complete && fields.fields.is_empty() => Some(line.clone()),
+                    PrintItem::LastField => fields.fields.last().filter(|_| fields.is_complete).cloned(),
                 };
-                output.push(&text.unwrap_or_else(|| unseen(line.shape().max(Shape::Line), needs)));
+                output.push_text(
+                    &text.unwrap_or_else(|| make_unknown_text(line.overall_shape().max(TextShape::Line), needs)),
+                );
             }
         }
         output.push_str("\n");
@@ -150,12 +155,12 @@ impl Program {
 
 /// The field separator of awk, which `-F` sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Separator {
+enum FieldSeparator {
     Blanks,
     Char(char),
 }
 
-impl Separator {
+impl FieldSeparator {
     /// Parses the value of `-F`; `None` if it is a regular expression or the awk implementations disagree on it.
     fn parse(separator: &str) -> Option<Self> {
         let mut letters = separator.chars();
@@ -170,15 +175,15 @@ impl Separator {
 
 /// The result of testing a line against the pattern of an awk rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Holds {
+enum LineSelection {
     Yes,
     No,
     Unknown,
     /// The result is unknown for this line and for all later lines.
-    Lost,
+    UnknownFromHere,
 }
 
-impl From<Option<bool>> for Holds {
+impl From<Option<bool>> for LineSelection {
     fn from(holds: Option<bool>) -> Self {
         match holds {
             Some(true) => Self::Yes,
@@ -188,8 +193,8 @@ impl From<Option<bool>> for Holds {
     }
 }
 
-impl Guard {
-    fn read(program: &str) -> Option<(Self, &str)> {
+impl LineSelector {
+    fn parse_prefix(program: &str) -> Option<(Self, &str)> {
         if program.starts_with('{') {
             return Some((Self::All, program));
         }
@@ -197,30 +202,30 @@ impl Guard {
             let rest = rest.trim_start().strip_prefix("==")?.trim_start();
             let end = rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len());
             let (digits, rest) = rest.split_at(end);
-            return Some((Self::Number(digits.parse().ok().filter(|_| is_number(digits))?), rest));
+            return Some((Self::LineNumber(digits.parse().ok().filter(|_| is_unsigned_integer(digits))?), rest));
         }
         let (is_negated, program) = program.strip_prefix('!').map_or((false, program), |rest| (true, rest));
-        let (expression, rest) = read_regex(program.strip_prefix('/')?)?;
-        Some((Self::Match(Regex::new(&expression, Syntax::Extended)?, is_negated), rest))
+        let (expression, rest) = split_off_regex_literal(program.strip_prefix('/')?)?;
+        Some((Self::Match(Regex::new(&expression, RegexSyntax::Extended)?, is_negated), rest))
     }
 
-    fn holds(&self, line: &Line, line_number: usize) -> Holds {
+    fn test_line(&self, line: &TextLine, line_number: usize) -> LineSelection {
         match self {
-            Self::All => Holds::Yes,
-            Self::Number(_) if !line.is_certain() => Holds::Lost,
-            Self::Number(wanted) => Some(*wanted == line_number).into(),
-            Self::Match(regex, is_negated) if line.is_certain() => {
+            Self::All => LineSelection::Yes,
+            Self::LineNumber(_) if !line.is_exactly_one_line() => LineSelection::UnknownFromHere,
+            Self::LineNumber(wanted) => Some(*wanted == line_number).into(),
+            Self::Match(regex, is_negated) if line.is_exactly_one_line() => {
                 regex.is_match(&line.text).map(|matches| matches != *is_negated).into()
             }
-            Self::Match(regex, false) if !regex.may_match_within(&line.text) => Holds::No,
-            Self::Match(..) => Holds::Unknown,
+            Self::Match(regex, false) if !regex.may_match_ignoring_anchors(&line.text) => LineSelection::No,
+            Self::Match(..) => LineSelection::Unknown,
         }
     }
 }
 
 /// Parses a regular expression up to its closing slash, and returns it with the remaining text. Returns `None` for
 /// intervals, classes such as `\d`, and escapes in brackets, which not every awk supports.
-fn read_regex(after_slash: &str) -> Option<(String, &str)> {
+fn split_off_regex_literal(after_slash: &str) -> Option<(String, &str)> {
     let mut expression = String::new();
     let mut letters = after_slash.chars();
     while let Some(letter) = letters.next() {
@@ -251,12 +256,12 @@ fn read_regex(after_slash: &str) -> Option<(String, &str)> {
 }
 
 /// Parses the arguments of awk's `print`; `None` unless they consist of fields and string literals.
-fn read_items(after_print: &str) -> Option<Vec<Vec<Item>>> {
+fn parse_print_arguments(after_print: &str) -> Option<Vec<Vec<PrintItem>>> {
     let mut rest = after_print;
     if rest.starts_with(|letter: char| letter.is_alphanumeric() || letter == '_') {
         return None;
     }
-    let mut items: Vec<Vec<Item>> = Vec::new();
+    let mut items: Vec<Vec<PrintItem>> = Vec::new();
     let mut parts = Vec::new();
     loop {
         rest = rest.trim_start_matches([' ', '\t']);
@@ -269,17 +274,17 @@ fn read_items(after_print: &str) -> Option<Vec<Vec<Item>>> {
                 if literal.contains('\\') {
                     return None;
                 }
-                parts.push(Item::Literal(literal.to_owned()));
+                parts.push(PrintItem::Literal(literal.to_owned()));
                 rest = after;
             }
             '$' => {
                 if let Some(after) = rest.strip_prefix("NF") {
-                    parts.push(Item::LastField);
+                    parts.push(PrintItem::LastField);
                     rest = after;
                 } else {
                     let end = rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len());
                     let (digits, after) = rest.split_at(end);
-                    parts.push(Item::Field(digits.parse().ok().filter(|_| is_number(digits))?));
+                    parts.push(PrintItem::Field(digits.parse().ok().filter(|_| is_unsigned_integer(digits))?));
                     rest = after;
                 }
                 // Expressions such as `$1x` and `$NF-1` are not supported.
@@ -302,7 +307,7 @@ fn read_items(after_print: &str) -> Option<Vec<Vec<Item>>> {
 mod tests {
     use super::super::tests::prints;
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     const INPUT: &str = " a  b c\nx:y z\n\n";
 
@@ -321,16 +326,16 @@ mod tests {
 
     #[test]
     fn rejects_a_program_that_may_write() {
-        let run = |program: &str| super::super::run("awk", &[program.into()], &Text::default());
+        let run = |program: &str| super::super::run_filter("awk", &[program.into()], &PartialText::default());
         assert!(run("{print > \"file\"}").is_none());
         assert!(run("BEGIN {system(\"rm x\")}").is_none());
-        assert!(super::super::run("awk", &["-f".into(), "x".into()], &Text::default()).is_none());
+        assert!(super::super::run_filter("awk", &["-f".into(), "x".into()], &PartialText::default()).is_none());
     }
 
     #[test]
     fn keeps_unknown_fields() {
-        let mut line = Text::from("requirepass ");
-        line.push(&Unknown::new(Shape::Word, Needs::Budget).into());
+        let mut line = PartialText::from("requirepass ");
+        line.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
         prints(&["awk", "{print $2}"], line.clone(), "<Word>\n", Some(true));
         prints(&["awk", "-F:", "{print $2}"], line.clone(), "<Line>\n", Some(true));
         prints(&["awk", "/^port/{print $2}"], line, "", Some(true));

@@ -1,73 +1,73 @@
 //! Simulates `basename` and `dirname`.
 
 use crate::needs::Needs;
-use crate::shell::text::Text;
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::symbols::{Symbol, symbols_of, text_of};
-use crate::shell::tools::unseen::{shape_of_part, unseen};
+use crate::shell::text::PartialText;
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
+use crate::shell::tools::unseen::{make_unknown_text, shape_of_any_substring};
 
-pub(super) fn basename(arguments: &[Text], needs: &Needs) -> Option<Filtered> {
-    let (path, suffix) = match operands(arguments)? {
+pub(super) fn simulate_basename(arguments: &[PartialText], needs: &Needs) -> Option<CommandOutput> {
+    let (path, suffix) = match operands_if_no_options(arguments)? {
         [path] => (path, None),
         [path, suffix] => (path, Some(suffix)),
         _ => return None,
     };
-    let name = last_part(path).and_then(|name| match suffix {
+    let name = last_path_component(path).and_then(|name| match suffix {
         None => Some(name),
-        Some(suffix) => without_suffix(&name, suffix.known()?),
+        Some(suffix) => without_suffix(&name, suffix.as_known_str()?),
     });
-    Some(Filtered::success(format_line(name, path, needs)))
+    Some(CommandOutput::success(format_result_or_unknown_line(name, path, needs)))
 }
 
-pub(super) fn dirname(arguments: &[Text], needs: &Needs) -> Option<Filtered> {
-    let [path] = operands(arguments)? else { return None };
-    Some(Filtered::success(format_line(find_parent(path), path, needs)))
+pub(super) fn simulate_dirname(arguments: &[PartialText], needs: &Needs) -> Option<CommandOutput> {
+    let [path] = operands_if_no_options(arguments)? else { return None };
+    Some(CommandOutput::success(format_result_or_unknown_line(find_parent_folder(path), path, needs)))
 }
 
 /// Returns the operands; `None` if any argument may be an option.
-fn operands(arguments: &[Text]) -> Option<&[Text]> {
+fn operands_if_no_options(arguments: &[PartialText]) -> Option<&[PartialText]> {
     match arguments {
-        [first, rest @ ..] if first.known() == Some("--") => Some(rest),
+        [first, rest @ ..] if first.as_known_str() == Some("--") => Some(rest),
         _ if arguments.iter().any(|word| word.may_begin_with('-')) => None,
         _ => Some(arguments),
     }
 }
 
-fn format_line(result: Option<Text>, path: &Text, needs: &Needs) -> Text {
-    let mut line = result.unwrap_or_else(|| unseen(shape_of_part(path), needs));
+fn format_result_or_unknown_line(result: Option<PartialText>, path: &PartialText, needs: &Needs) -> PartialText {
+    let mut line = result.unwrap_or_else(|| make_unknown_text(shape_of_any_substring(path), needs));
     line.push_str("\n");
     line
 }
 
 /// Returns the name after the last slash of `path`; `None` if an unknown piece may contain that slash.
-fn last_part(path: &Text) -> Option<Text> {
-    let mut symbols = symbols_of(path);
+fn last_path_component(path: &PartialText) -> Option<PartialText> {
+    let mut symbols = split_into_symbols(path);
     strip_final_slashes(&mut symbols);
     if symbols.len() == 1 && symbols.last() == Some(&Symbol::Char('/')) {
         return Some("/".into());
     }
     let start = symbols.iter().rposition(|symbol| *symbol == Symbol::Char('/')).map_or(0, |slash| slash + 1);
     let name = symbols.get(start..)?;
-    (!name.iter().any(may_hold_slash)).then(|| text_of(name))
+    (!name.iter().any(may_contain_slash)).then(|| join_symbols(name))
 }
 
-fn may_hold_slash(symbol: &Symbol) -> bool {
-    matches!(symbol, Symbol::Run(unknown) if unknown.shape.may_hold('/'))
+fn may_contain_slash(symbol: &Symbol) -> bool {
+    matches!(symbol, Symbol::UnknownText(unknown) if unknown.shape.may_contain('/'))
 }
 
-fn without_suffix(name: &Text, suffix: &str) -> Option<Text> {
-    let known = name.known()?;
+fn without_suffix(name: &PartialText, suffix: &str) -> Option<PartialText> {
+    let known = name.as_known_str()?;
     let stem = known.strip_suffix(suffix).filter(|stem| !stem.is_empty());
     Some(stem.unwrap_or(known).into())
 }
 
 /// Returns the parent directory of `path`; `None` if an unknown piece may contain the last slash.
-fn find_parent(path: &Text) -> Option<Text> {
+fn find_parent_folder(path: &PartialText) -> Option<PartialText> {
     // POSIX lets a leading `//` mean something other than `/`.
-    if path.known_start().starts_with("//") {
+    if path.known_prefix().starts_with("//") {
         return None;
     }
-    let mut symbols = symbols_of(path);
+    let mut symbols = split_into_symbols(path);
     strip_final_slashes(&mut symbols);
     while let Some(symbol) = symbols.pop() {
         match symbol {
@@ -77,10 +77,10 @@ fn find_parent(path: &Text) -> Option<Text> {
                 }
                 symbols.push(Symbol::Char('/'));
                 strip_final_slashes(&mut symbols);
-                let is_end_known = symbols.last().is_some_and(|symbol| symbol.letter().is_some());
-                return is_end_known.then(|| text_of(&symbols));
+                let is_end_known = symbols.last().is_some_and(|symbol| symbol.known_char().is_some());
+                return is_end_known.then(|| join_symbols(&symbols));
             }
-            Symbol::Run(unknown) if unknown.shape.may_hold('/') => return None,
+            Symbol::UnknownText(unknown) if unknown.shape.may_contain('/') => return None,
             _ => {}
         }
     }
@@ -97,8 +97,8 @@ fn strip_final_slashes(symbols: &mut Vec<Symbol>) {
 mod tests {
     use super::super::tests::prints;
     use super::*;
-    use crate::shell::text::{Shape, Unknown};
-    use crate::shell::tools::filters::run;
+    use crate::shell::text::{TextShape, UnknownPiece};
+    use crate::shell::tools::filters::run_filter;
 
     #[test]
     fn splits_paths() {
@@ -117,15 +117,17 @@ mod tests {
 
     #[test]
     fn splits_paths_with_unknown_pieces() {
-        let mut path = Text::from("/data/");
-        path.push(&Unknown::new(Shape::Word, Needs::Budget).into());
-        let print = |name: &str, path: &Text| run(name, std::slice::from_ref(path), &Text::default()).unwrap().output;
-        assert_eq!(print("basename", &path).known(), None);
+        let mut path = PartialText::from("/data/");
+        path.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
+        let print = |name: &str, path: &PartialText| {
+            run_filter(name, std::slice::from_ref(path), &PartialText::default()).unwrap().output
+        };
+        assert_eq!(print("basename", &path).as_known_str(), None);
         path.push_str("/redis.conf");
-        assert_eq!(print("basename", &path).known(), Some("redis.conf\n"));
-        assert_eq!(print("dirname", &path).known(), None);
+        assert_eq!(print("basename", &path).as_known_str(), Some("redis.conf\n"));
+        assert_eq!(print("dirname", &path).as_known_str(), None);
         path.push_str("/x");
         let folder = print("dirname", &path);
-        assert_eq!((folder.known_start(), folder.known_end()), ("/data/", "/redis.conf\n"));
+        assert_eq!((folder.known_prefix(), folder.known_suffix()), ("/data/", "/redis.conf\n"));
     }
 }

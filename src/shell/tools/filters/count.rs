@@ -1,50 +1,50 @@
 //! Simulates `wc`.
 
-use super::options::Options;
+use super::options::FilterOptions;
 use crate::needs::Needs;
-use crate::shell::text::{Piece, Shape, Text};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::unseen::unseen;
+use crate::shell::text::{PartialText, TextPiece, TextShape};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::unseen::make_unknown_text;
 
-fn read(arguments: &[Text]) -> Option<Options> {
-    Options::parse(arguments, "lwcmL", "", None)
+fn parse_wc_options(arguments: &[PartialText]) -> Option<FilterOptions> {
+    FilterOptions::parse(arguments, "lwcmL", "", None)
 }
 
-pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
-    Some(read(arguments)?.operands)
+pub(super) fn find_input_file_indices(arguments: &[PartialText]) -> Option<Vec<usize>> {
+    Some(parse_wc_options(arguments)?.operand_indices)
 }
 
-pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let options = read(arguments)?;
+pub(super) fn simulate_wc(arguments: &[PartialText], input: &PartialText, needs: &Needs) -> Option<CommandOutput> {
+    let options = parse_wc_options(arguments)?;
     let [(letter, _)] = options.letters.as_slice() else { return None };
     let count = match letter {
         'l' => count_lines(input),
-        'c' => input.known().map(str::len),
-        'w' => input.known().filter(|known| known.is_ascii()).map(count_words),
+        'c' => input.as_known_str().map(str::len),
+        'w' => input.as_known_str().filter(|known| known.is_ascii()).map(count_words),
         _ => return None,
     };
-    let mut output = count.map_or_else(|| unseen(Shape::Word, needs), |count| count.to_string().into());
-    match options.operands.as_slice() {
+    let mut output = count.map_or_else(|| make_unknown_text(TextShape::Word, needs), |count| count.to_string().into());
+    match options.operand_indices.as_slice() {
         [] => {}
         [file] => {
             output.push_str(" ");
-            output.push(arguments.get(*file)?);
+            output.push_text(arguments.get(*file)?);
         }
         // With several files, `wc` prints a line for each file and a total, which is not simulated.
         _ => return None,
     }
     output.push_str("\n");
-    Some(Filtered::success(output))
+    Some(CommandOutput::success(output))
 }
 
 /// Counts the line breaks in `text`; `None` if an unknown piece may contain one.
-fn count_lines(text: &Text) -> Option<usize> {
+fn count_lines(text: &PartialText) -> Option<usize> {
     let mut count = 0;
     for piece in text.pieces() {
         match piece {
-            Piece::Known(known) => count += known.matches('\n').count(),
-            Piece::Unknown(unknown) if unknown.shape.may_break() => return None,
-            Piece::Unknown(_) => {}
+            TextPiece::Known(known) => count += known.matches('\n').count(),
+            TextPiece::Unknown(unknown) if unknown.shape.may_contain_line_break() => return None,
+            TextPiece::Unknown(_) => {}
         }
     }
     Some(count)
@@ -58,7 +58,7 @@ fn count_words(text: &str) -> usize {
 mod tests {
     use super::super::tests::prints;
     use crate::needs::Needs;
-    use crate::shell::text::{Shape, Text, Unknown};
+    use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 
     #[test]
     fn counts_lines_bytes_and_words() {
@@ -67,7 +67,7 @@ mod tests {
         prints(&["wc", "-w"], " a b\nc", "3\n", Some(true));
         prints(&["wc", "-l", "file"], "a\n", "1 file\n", Some(true));
         prints(&["wc"], "a\n", "<Any>", None);
-        prints(&["wc", "-l"], Text::from(Unknown::new(Shape::Line, Needs::Budget)), "0\n", Some(true));
-        prints(&["wc", "-l"], Text::any(Needs::Budget), "<Word>\n", Some(true));
+        prints(&["wc", "-l"], PartialText::from(UnknownPiece::new(TextShape::Line, Needs::Budget)), "0\n", Some(true));
+        prints(&["wc", "-l"], PartialText::fully_unknown(Needs::Budget), "<Word>\n", Some(true));
     }
 }

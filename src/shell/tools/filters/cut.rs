@@ -1,56 +1,56 @@
 //! Simulates `cut`.
 
-use super::fields::Fields;
-use super::options::Options;
+use super::fields::LineFields;
+use super::options::FilterOptions;
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::lines::{Line, is_one_line, lines_of};
-use crate::shell::tools::unseen::unseen;
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::lines::{TextLine, has_at_most_one_line, split_into_lines};
+use crate::shell::tools::unseen::make_unknown_text;
 
 /// The maximum number of ranges in a list of `cut`, because each character of the input is compared with all ranges.
 const MAX_RANGES: usize = 16;
 
-fn read(arguments: &[Text]) -> Option<Options> {
-    Options::parse(arguments, "sn", "dfcb", None)
+fn parse_cut_options(arguments: &[PartialText]) -> Option<FilterOptions> {
+    FilterOptions::parse(arguments, "sn", "dfcb", None)
 }
 
-pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
-    Some(read(arguments)?.operands)
+pub(super) fn find_input_file_indices(arguments: &[PartialText]) -> Option<Vec<usize>> {
+    Some(parse_cut_options(arguments)?.operand_indices)
 }
 
-pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let options = read(arguments)?;
-    if options.has('n') || options.letters.iter().filter(|(letter, _)| "fcb".contains(*letter)).count() != 1 {
+pub(super) fn simulate_cut(arguments: &[PartialText], input: &PartialText, needs: &Needs) -> Option<CommandOutput> {
+    let options = parse_cut_options(arguments)?;
+    if options.has_option('n') || options.letters.iter().filter(|(letter, _)| "fcb".contains(*letter)).count() != 1 {
         return None;
     }
-    let mut output = Text::default();
-    if let Some(list) = options.value('f') {
-        let ranges = read_ranges(list.known()?)?;
-        let delimiter = match options.value('d') {
-            Some(delimiter) => parse_delimiter(delimiter.known()?)?,
+    let mut output = PartialText::default();
+    if let Some(list) = options.option_value('f') {
+        let ranges = parse_range_list(list.as_known_str()?)?;
+        let delimiter = match options.option_value('d') {
+            Some(delimiter) => parse_delimiter(delimiter.as_known_str()?)?,
             None => '\t',
         };
-        let selection = FieldSelection { delimiter, ranges: &ranges, is_only_delimited: options.has('s') };
-        for line in lines_of(input) {
-            push_fields(&mut output, &line, selection, needs);
+        let selection = FieldSelection { delimiter, ranges: &ranges, is_only_delimited: options.has_option('s') };
+        for line in split_into_lines(input) {
+            append_selected_fields(&mut output, &line, selection, needs);
         }
     } else {
-        if options.has('d') || options.has('s') {
+        if options.has_option('d') || options.has_option('s') {
             return None;
         }
-        let ranges = read_ranges(options.value('c').or(options.value('b'))?.known()?)?;
-        for line in lines_of(input) {
-            push_letters(&mut output, &line, &ranges, needs);
+        let ranges = parse_range_list(options.option_value('c').or(options.option_value('b'))?.as_known_str()?)?;
+        for line in split_into_lines(input) {
+            append_selected_characters(&mut output, &line, &ranges, needs);
         }
     }
-    Some(Filtered::success(output))
+    Some(CommandOutput::success(output))
 }
 
 /// The first and last position of each range that `cut` selects, sorted.
 type Ranges = Vec<(usize, usize)>;
 
-fn read_ranges(list: &str) -> Option<Ranges> {
+fn parse_range_list(list: &str) -> Option<Ranges> {
     let mut ranges = Vec::new();
     for part in list.split(',') {
         let number = |digits: &str| digits.parse::<usize>().ok().filter(|_| !digits.starts_with('+'));
@@ -70,7 +70,7 @@ fn read_ranges(list: &str) -> Option<Ranges> {
     Some(ranges)
 }
 
-fn is_selected(ranges: &Ranges, position: usize) -> bool {
+fn is_position_in_ranges(ranges: &Ranges, position: usize) -> bool {
     ranges.iter().any(|(first, last)| (*first..=*last).contains(&position))
 }
 
@@ -81,8 +81,8 @@ fn parse_delimiter(delimiter: &str) -> Option<char> {
 }
 
 /// Returns the shape of the output of `cut` for a `line` that may stand for no line or for several.
-fn shape_of_uncertain(line: &Line) -> Shape {
-    if is_one_line(&line.text) { Shape::Ended } else { Shape::Any }
+fn output_shape_for_uncertain_line(line: &TextLine) -> TextShape {
+    if has_at_most_one_line(&line.text) { TextShape::Ended } else { TextShape::Any }
 }
 
 /// The fields that `cut -f` selects from each line.
@@ -94,72 +94,76 @@ struct FieldSelection<'r> {
     is_only_delimited: bool,
 }
 
-fn push_fields(output: &mut Text, line: &Line, selection: FieldSelection<'_>, needs: &Needs) {
+fn append_selected_fields(output: &mut PartialText, line: &TextLine, selection: FieldSelection<'_>, needs: &Needs) {
     let FieldSelection { delimiter, ranges, is_only_delimited } = selection;
-    if !line.is_certain() {
-        output.push(&unseen(shape_of_uncertain(line), needs));
+    if !line.is_exactly_one_line() {
+        output.push_text(&make_unknown_text(output_shape_for_uncertain_line(line), needs));
         return;
     }
-    let fields = Fields::at_each(&line.text, delimiter);
+    let fields = LineFields::split_at_delimiter(&line.text, delimiter);
     let is_undelimited = fields.fields.len() < 2;
     let highest = ranges.iter().map(|(_, last)| *last).max().unwrap_or_default();
     if !fields.is_complete && (is_undelimited || highest > fields.fields.len()) {
         // With `-s`, the unknown text also decides if the line has a delimiter and is printed at all.
-        output.push(&unseen(
-            if is_only_delimited && is_undelimited { Shape::Any } else { line.text.shape().max(Shape::Line) },
+        output.push_text(&make_unknown_text(
+            if is_only_delimited && is_undelimited {
+                TextShape::Any
+            } else {
+                line.text.overall_shape().max(TextShape::Line)
+            },
             needs,
         ));
         output.push_str(if is_only_delimited && is_undelimited { "" } else { "\n" });
         return;
     }
     if is_undelimited {
-        if is_only_delimited && !line.text.is_filled() {
+        if is_only_delimited && !line.text.is_certainly_non_empty() {
             // With `-s`, GNU `cut` drops an empty line, and busybox does not.
-            output.push(&unseen(Shape::Any, needs));
+            output.push_text(&make_unknown_text(TextShape::Any, needs));
         } else if !is_only_delimited {
-            output.push(&line.text);
+            output.push_text(&line.text);
             output.push_str("\n");
         }
         return;
     }
     if ranges.len() > 1 && fields.is_complete && ranges.iter().any(|(first, _)| *first > fields.fields.len()) {
         // busybox prints a delimiter before a selected field that the line lacks.
-        output.push(&unseen(line.text.shape().max(Shape::Line), needs));
+        output.push_text(&make_unknown_text(line.text.overall_shape().max(TextShape::Line), needs));
         output.push_str("\n");
         return;
     }
     let mut is_first = true;
     for (index, field) in fields.fields.iter().enumerate() {
-        if !is_selected(ranges, index + 1) {
+        if !is_position_in_ranges(ranges, index + 1) {
             continue;
         }
         if !is_first {
             output.push_str(delimiter.encode_utf8(&mut [0; 4]));
         }
         is_first = false;
-        output.push(field);
+        output.push_text(field);
     }
     output.push_str("\n");
 }
 
-fn push_letters(output: &mut Text, line: &Line, ranges: &Ranges, needs: &Needs) {
-    if !line.is_certain() {
-        output.push(&unseen(shape_of_uncertain(line), needs));
+fn append_selected_characters(output: &mut PartialText, line: &TextLine, ranges: &Ranges, needs: &Needs) {
+    if !line.is_exactly_one_line() {
+        output.push_text(&make_unknown_text(output_shape_for_uncertain_line(line), needs));
         return;
     }
-    let known = line.text.known_start();
+    let known = line.text.known_prefix();
     let highest = ranges.iter().map(|(_, last)| *last).max().unwrap_or_default();
-    let is_selection_known = line.text.known().is_some() || highest <= known.len();
+    let is_selection_known = line.text.as_known_str().is_some() || highest <= known.len();
     if known.is_ascii() && is_selection_known {
         let selected: String = known
             .chars()
             .enumerate()
-            .filter(|(index, _)| is_selected(ranges, index + 1))
+            .filter(|(index, _)| is_position_in_ranges(ranges, index + 1))
             .map(|(_, letter)| letter)
             .collect();
         output.push_str(&selected);
     } else {
-        output.push(&unseen(line.text.shape().max(Shape::Line), needs));
+        output.push_text(&make_unknown_text(line.text.overall_shape().max(TextShape::Line), needs));
     }
     output.push_str("\n");
 }
@@ -168,7 +172,7 @@ fn push_letters(output: &mut Text, line: &Line, ranges: &Ranges, needs: &Needs) 
 mod tests {
     use super::super::tests::prints;
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     #[test]
     fn prints_fields_and_letters() {
@@ -183,8 +187,8 @@ mod tests {
 
     #[test]
     fn keeps_unknown_fields() {
-        let mut line = Text::from("requirepass ");
-        line.push(&Unknown::new(Shape::Word, Needs::Budget).into());
+        let mut line = PartialText::from("requirepass ");
+        line.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
         line.push_str("\n");
         prints(&["cut", "-d ", "-f2"], line.clone(), "<Word>\n", Some(true));
         prints(&["cut", "-d ", "-f1"], line.clone(), "requirepass\n", Some(true));

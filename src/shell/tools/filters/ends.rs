@@ -1,124 +1,132 @@
 //! Simulates `head` and `tail`.
 
-use super::options::{Options, is_number};
+use super::options::{FilterOptions, is_unsigned_integer};
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::lines::{Line, lines_of};
-use crate::shell::tools::unseen::unseen;
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::lines::{TextLine, split_into_lines};
+use crate::shell::tools::unseen::make_unknown_text;
 
-fn read(program: &str, arguments: &[Text]) -> Option<Options> {
+fn parse_head_or_tail_options(program: &str, arguments: &[PartialText]) -> Option<FilterOptions> {
     let flags = if program == "head" { "qv" } else { "qvfF" };
-    Options::parse(arguments, flags, "nc", Some('n'))
+    FilterOptions::parse(arguments, flags, "nc", Some('n'))
 }
 
-pub(super) fn operands(program: &str, arguments: &[Text]) -> Option<Vec<usize>> {
-    Some(read(program, arguments)?.operands)
+pub(super) fn find_input_file_indices(program: &str, arguments: &[PartialText]) -> Option<Vec<usize>> {
+    Some(parse_head_or_tail_options(program, arguments)?.operand_indices)
 }
 
 /// The number of lines or bytes that `head` or `tail` prints.
-enum Amount {
+enum PrintCount {
     /// `head` prints this many from the start, and `tail` from the end.
     Count(usize),
     /// All but this many are printed: 1 for `head -n -1`, and 2 for `tail -n +3`.
     AllBut(usize),
 }
 
-pub(super) fn run(program: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let options = read(program, arguments)?;
-    let has_headers = options.operands.len() > 1 && !options.has('q');
-    if !options.has_only("ncq")
+pub(super) fn simulate_head_or_tail(
+    program: &str,
+    arguments: &[PartialText],
+    input: &PartialText,
+    needs: &Needs,
+) -> Option<CommandOutput> {
+    let options = parse_head_or_tail_options(program, arguments)?;
+    let has_headers = options.operand_indices.len() > 1 && !options.has_option('q');
+    if !options.has_only_options("ncq")
         || options.letters.iter().filter(|(letter, _)| *letter != 'q').count() > 1
         || has_headers
     {
         return None;
     }
     let is_head = program == "head";
-    if let Some(amount) = options.value('c') {
-        return print_bytes(is_head, &read_amount(is_head, amount.known()?)?, input);
+    if let Some(amount) = options.option_value('c') {
+        return take_head_or_tail_bytes(is_head, &parse_count_argument(is_head, amount.as_known_str()?)?, input);
     }
-    let amount = match options.value('n') {
-        Some(amount) => read_amount(is_head, amount.known()?)?,
-        None => Amount::Count(10),
+    let amount = match options.option_value('n') {
+        Some(amount) => parse_count_argument(is_head, amount.as_known_str()?)?,
+        None => PrintCount::Count(10),
     };
-    let lines = lines_of(input);
-    Some(Filtered::success(match (is_head, amount) {
-        (true, Amount::Count(count)) => take_first(lines.iter(), count, needs),
-        (true, Amount::AllBut(count)) => without_last(&lines, count, needs),
-        (false, Amount::Count(count)) => take_last(&lines, count, needs),
-        (false, Amount::AllBut(count)) => without_first(&lines, count, needs),
+    let lines = split_into_lines(input);
+    Some(CommandOutput::success(match (is_head, amount) {
+        (true, PrintCount::Count(count)) => take_first_lines(lines.iter(), count, needs),
+        (true, PrintCount::AllBut(count)) => skip_last_lines(&lines, count, needs),
+        (false, PrintCount::Count(count)) => take_last_lines(&lines, count, needs),
+        (false, PrintCount::AllBut(count)) => skip_first_lines(&lines, count, needs),
     }))
 }
 
-fn read_amount(is_head: bool, amount: &str) -> Option<Amount> {
+fn parse_count_argument(is_head: bool, amount: &str) -> Option<PrintCount> {
     let sign = if is_head { '-' } else { '+' };
     let (is_rest, digits) = amount.strip_prefix(sign).map_or((false, amount), |digits| (true, digits));
     // `tail -n -5` means `tail -n 5`. The implementations disagree on `+0`.
     let digits = if is_head || is_rest { digits } else { digits.strip_prefix('-').unwrap_or(digits) };
-    let count: usize = digits.parse().ok().filter(|_| is_number(digits))?;
+    let count: usize = digits.parse().ok().filter(|_| is_unsigned_integer(digits))?;
     match (is_rest, is_head) {
-        (false, _) => Some(Amount::Count(count)),
-        (true, true) => Some(Amount::AllBut(count)),
-        (true, false) => Some(Amount::AllBut(count.checked_sub(1)?)),
+        (false, _) => Some(PrintCount::Count(count)),
+        (true, true) => Some(PrintCount::AllBut(count)),
+        (true, false) => Some(PrintCount::AllBut(count.checked_sub(1)?)),
     }
 }
 
-fn print_bytes(is_head: bool, amount: &Amount, input: &Text) -> Option<Filtered> {
-    let known = input.known()?;
+fn take_head_or_tail_bytes(is_head: bool, amount: &PrintCount, input: &PartialText) -> Option<CommandOutput> {
+    let known = input.as_known_str()?;
     let taken = match amount {
-        Amount::Count(count) => (*count).min(known.len()),
-        Amount::AllBut(count) => known.len().saturating_sub(*count),
+        PrintCount::Count(count) => (*count).min(known.len()),
+        PrintCount::AllBut(count) => known.len().saturating_sub(*count),
     };
     let part = if is_head { known.get(..taken)? } else { known.get(known.len() - taken..)? };
-    Some(Filtered::success(part))
+    Some(CommandOutput::success(part))
 }
 
-fn take_first<'l>(lines: impl Iterator<Item = &'l Line>, count: usize, needs: &Needs) -> Text {
-    let mut output = Text::default();
+fn take_first_lines<'l>(lines: impl Iterator<Item = &'l TextLine>, count: usize, needs: &Needs) -> PartialText {
+    let mut output = PartialText::default();
     for (index, line) in lines.take(count).enumerate() {
-        if !line.is_certain() {
+        if !line.is_exactly_one_line() {
             // If this is the last line to print, the output gains at most one line, whatever follows in the input.
-            output.push(&unseen(if index + 1 == count { Shape::Ended } else { Shape::Any }, needs));
+            output.push_text(&make_unknown_text(
+                if index + 1 == count { TextShape::Ended } else { TextShape::Any },
+                needs,
+            ));
             break;
         }
-        output.push(&line.whole());
+        output.push_text(&line.text_with_line_break());
     }
     output
 }
 
-fn take_last(lines: &[Line], count: usize, needs: &Needs) -> Text {
+fn take_last_lines(lines: &[TextLine], count: usize, needs: &Needs) -> PartialText {
     let start = lines.len().saturating_sub(count);
-    let Some(part) = lines.get(start..) else { return Text::default() };
-    match part.iter().rposition(|line| !line.is_certain()) {
-        None => take_first(part.iter(), count, needs),
-        Some(_) if count == 1 => unseen(Shape::Ended, needs),
+    let Some(part) = lines.get(start..) else { return PartialText::default() };
+    match part.iter().rposition(|line| !line.is_exactly_one_line()) {
+        None => take_first_lines(part.iter(), count, needs),
+        Some(_) if count == 1 => make_unknown_text(TextShape::Ended, needs),
         Some(unsure) => {
-            let mut output = unseen(Shape::Any, needs);
-            output.push(&take_first(part.iter().skip(unsure + 1), count, needs));
+            let mut output = make_unknown_text(TextShape::Any, needs);
+            output.push_text(&take_first_lines(part.iter().skip(unsure + 1), count, needs));
             output
         }
     }
 }
 
-fn without_first(lines: &[Line], count: usize, needs: &Needs) -> Text {
-    let skipped_are_certain = lines.iter().take(count).all(Line::is_certain);
+fn skip_first_lines(lines: &[TextLine], count: usize, needs: &Needs) -> PartialText {
+    let skipped_are_certain = lines.iter().take(count).all(TextLine::is_exactly_one_line);
     if !skipped_are_certain {
-        return unseen(Shape::Any, needs);
+        return make_unknown_text(TextShape::Any, needs);
     }
-    let mut output = Text::default();
+    let mut output = PartialText::default();
     for line in lines.iter().skip(count) {
-        output.push(&line.whole());
+        output.push_text(&line.text_with_line_break());
     }
     output
 }
 
-fn without_last(lines: &[Line], count: usize, needs: &Needs) -> Text {
+fn skip_last_lines(lines: &[TextLine], count: usize, needs: &Needs) -> PartialText {
     let kept = lines.len().saturating_sub(count);
-    let certain = lines.iter().all(Line::is_certain);
+    let certain = lines.iter().all(TextLine::is_exactly_one_line);
     if !certain {
-        return unseen(Shape::Any, needs);
+        return make_unknown_text(TextShape::Any, needs);
     }
-    take_first(lines.iter(), kept, needs)
+    take_first_lines(lines.iter(), kept, needs)
 }
 
 #[cfg(test)]
@@ -142,8 +150,8 @@ mod tests {
 
     #[test]
     fn counts_lines_up_to_an_unknown_piece_that_may_contain_breaks() {
-        let mut input = crate::shell::text::Text::from("a\nb\n");
-        input.push(&crate::shell::text::Text::any(Needs::Budget));
+        let mut input = crate::shell::text::PartialText::from("a\nb\n");
+        input.push_text(&crate::shell::text::PartialText::fully_unknown(Needs::Budget));
         input.push_str("\nc\n");
         prints(&["head", "-2"], input.clone(), "a\nb\n", Some(true));
         prints(&["head", "-3"], input.clone(), "a\nb\n<Ended>", Some(true));

@@ -1,40 +1,40 @@
 //! Simulates `expr`.
 
-use crate::shell::text::Text;
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::regex::{Found, Regex, Syntax};
+use crate::shell::text::PartialText;
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::regex::{Regex, RegexSearchResult, RegexSyntax};
 
 /// The maximum nesting depth of parentheses.
 const MAX_DEPTH: usize = 20;
 
-pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
+pub(super) fn simulate_expr(arguments: &[PartialText]) -> Option<CommandOutput> {
     let mut words = Vec::new();
     for word in arguments {
-        words.push(word.known()?);
+        words.push(word.as_known_str()?);
     }
-    let mut reader = Reader { rest: &words, depth: 0 };
-    let value = reader.any()?;
+    let mut reader = ExprParser { rest: &words, depth: 0 };
+    let value = reader.evaluate_or()?;
     if !reader.rest.is_empty() {
         return None;
     }
-    let status = is_nothing(&value).map(|is_false| !is_false);
-    Some(Filtered { output: format!("{value}\n").into(), status })
+    let status = is_empty_or_zero(&value).map(|is_false| !is_false);
+    Some(CommandOutput { output: format!("{value}\n").into(), status })
 }
 
-struct Reader<'w> {
+struct ExprParser<'w> {
     rest: &'w [&'w str],
     depth: usize,
 }
 
-impl Reader<'_> {
+impl ExprParser<'_> {
     /// Evaluates `a | b`.
-    fn any(&mut self) -> Option<String> {
-        let mut value = self.all()?;
-        while self.take("|") {
-            let other = self.all()?;
-            if is_nothing(&value)? {
+    fn evaluate_or(&mut self) -> Option<String> {
+        let mut value = self.evaluate_and()?;
+        while self.try_consume_operator("|") {
+            let other = self.evaluate_and()?;
+            if is_empty_or_zero(&value)? {
                 // If both operands are empty or zero, GNU `expr` prints `0`, and busybox does not.
-                if is_nothing(&other)? && other != "0" {
+                if is_empty_or_zero(&other)? && other != "0" {
                     return None;
                 }
                 value = other;
@@ -44,21 +44,21 @@ impl Reader<'_> {
     }
 
     /// Evaluates `a & b`.
-    fn all(&mut self) -> Option<String> {
-        let mut value = self.comparison()?;
-        while self.take("&") {
-            let other = self.comparison()?;
-            if is_nothing(&value)? || is_nothing(&other)? {
+    fn evaluate_and(&mut self) -> Option<String> {
+        let mut value = self.evaluate_comparison()?;
+        while self.try_consume_operator("&") {
+            let other = self.evaluate_comparison()?;
+            if is_empty_or_zero(&value)? || is_empty_or_zero(&other)? {
                 "0".clone_into(&mut value);
             }
         }
         Some(value)
     }
 
-    fn comparison(&mut self) -> Option<String> {
-        let mut lhs = self.sum()?;
-        while let Some(operator) = self.take_one_of(&["<=", ">=", "!=", "==", "=", "<", ">"]) {
-            let rhs = self.sum()?;
+    fn evaluate_comparison(&mut self) -> Option<String> {
+        let mut lhs = self.evaluate_sum()?;
+        while let Some(operator) = self.consume_any_operator(&["<=", ">=", "!=", "==", "=", "<", ">"]) {
+            let rhs = self.evaluate_sum()?;
             let order = match (parse_number(&lhs), parse_number(&rhs)) {
                 (Some(lhs), Some(rhs)) => lhs.cmp(&rhs),
                 // The order of two different strings depends on the locale, so only equality is evaluated.
@@ -78,20 +78,20 @@ impl Reader<'_> {
         Some(lhs)
     }
 
-    fn sum(&mut self) -> Option<String> {
-        let mut lhs = self.product()?;
-        while let Some(operator) = self.take_one_of(&["+", "-"]) {
-            let (first, second) = (parse_number(&lhs)?, parse_number(&self.product()?)?);
+    fn evaluate_sum(&mut self) -> Option<String> {
+        let mut lhs = self.evaluate_product()?;
+        while let Some(operator) = self.consume_any_operator(&["+", "-"]) {
+            let (first, second) = (parse_number(&lhs)?, parse_number(&self.evaluate_product()?)?);
             let value = if operator == "+" { first.checked_add(second) } else { first.checked_sub(second) };
             lhs = value?.to_string();
         }
         Some(lhs)
     }
 
-    fn product(&mut self) -> Option<String> {
-        let mut lhs = self.matched()?;
-        while let Some(operator) = self.take_one_of(&["*", "/", "%"]) {
-            let (first, second) = (parse_number(&lhs)?, parse_number(&self.matched()?)?);
+    fn evaluate_product(&mut self) -> Option<String> {
+        let mut lhs = self.evaluate_regex_match()?;
+        while let Some(operator) = self.consume_any_operator(&["*", "/", "%"]) {
+            let (first, second) = (parse_number(&lhs)?, parse_number(&self.evaluate_regex_match()?)?);
             let value = match operator {
                 "*" => first.checked_mul(second),
                 "/" => first.checked_div(second),
@@ -103,15 +103,15 @@ impl Reader<'_> {
     }
 
     /// Evaluates `string : regex`.
-    fn matched(&mut self) -> Option<String> {
-        let mut lhs = self.primary()?;
-        while self.take(":") {
-            lhs = match_start(&lhs, &self.primary()?)?;
+    fn evaluate_regex_match(&mut self) -> Option<String> {
+        let mut lhs = self.evaluate_primary_expression()?;
+        while self.try_consume_operator(":") {
+            lhs = first_group_or_match_length(&lhs, &self.evaluate_primary_expression()?)?;
         }
         Some(lhs)
     }
 
-    fn primary(&mut self) -> Option<String> {
+    fn evaluate_primary_expression(&mut self) -> Option<String> {
         let (word, rest) = self.rest.split_first()?;
         match *word {
             "(" => {
@@ -120,9 +120,9 @@ impl Reader<'_> {
                 }
                 self.rest = rest;
                 self.depth += 1;
-                let value = self.any()?;
+                let value = self.evaluate_or()?;
                 self.depth -= 1;
-                self.take(")").then_some(value)
+                self.try_consume_operator(")").then_some(value)
             }
             // The result is unknown for the functions of GNU and busybox `expr`, and for operands that look like
             // operators.
@@ -135,11 +135,11 @@ impl Reader<'_> {
         }
     }
 
-    fn take(&mut self, operator: &str) -> bool {
-        self.take_one_of(&[operator]).is_some()
+    fn try_consume_operator(&mut self, operator: &str) -> bool {
+        self.consume_any_operator(&[operator]).is_some()
     }
 
-    fn take_one_of<'o>(&mut self, operators: &[&'o str]) -> Option<&'o str> {
+    fn consume_any_operator<'o>(&mut self, operators: &[&'o str]) -> Option<&'o str> {
         let (word, rest) = self.rest.split_first()?;
         let operator = operators.iter().find(|operator| *operator == word)?;
         self.rest = rest;
@@ -154,7 +154,7 @@ fn parse_number(word: &str) -> Option<i64> {
 }
 
 /// Returns true if `value` is empty or `0`; `None` for a value such as `00`, on which the implementations disagree.
-fn is_nothing(value: &str) -> Option<bool> {
+fn is_empty_or_zero(value: &str) -> Option<bool> {
     let digits = value.strip_prefix('-').unwrap_or(value);
     match value {
         "" | "0" => Some(true),
@@ -165,21 +165,21 @@ fn is_nothing(value: &str) -> Option<bool> {
 
 /// Matches `expression` at the start of `string`, as the `:` of `expr` does. Returns the first group, or the length of
 /// the match if there is no group.
-fn match_start(string: &str, expression: &str) -> Option<String> {
+fn first_group_or_match_length(string: &str, expression: &str) -> Option<String> {
     if expression.starts_with(['^', '*']) || !string.is_ascii() {
         return None;
     }
     // The outer group anchors every alternative of the expression at the start.
-    let regex = Regex::new(&format!("^\\({expression}\\)"), Syntax::Basic)?;
-    let has_group = regex.groups() > 1;
-    match regex.find_at(string, 0) {
-        Found::Unknown => None,
-        Found::Nowhere => Some(if has_group { String::new() } else { "0".to_owned() }),
-        Found::At(regex_match) if has_group => {
+    let regex = Regex::new(&format!("^\\({expression}\\)"), RegexSyntax::Basic)?;
+    let has_group = regex.group_count() > 1;
+    match regex.find_first_match_from(string, 0) {
+        RegexSearchResult::Unknown => None,
+        RegexSearchResult::NoMatch => Some(if has_group { String::new() } else { "0".to_owned() }),
+        RegexSearchResult::Match(regex_match) if has_group => {
             let (start, end) = (*regex_match.groups.get(1)?)?;
             string.get(start..end).map(str::to_owned)
         }
-        Found::At(regex_match) => Some((regex_match.span.1 - regex_match.span.0).to_string()),
+        RegexSearchResult::Match(regex_match) => Some((regex_match.span.1 - regex_match.span.0).to_string()),
     }
 }
 

@@ -1,126 +1,132 @@
 //! Simulates `grep`.
 
-use super::options::{Options, is_number};
+use super::options::{FilterOptions, is_unsigned_integer};
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::lines::{Line, lines_of};
-use crate::shell::tools::regex::{Found, Regex, Syntax};
-use crate::shell::tools::unseen::{MAX_OUTPUT, unseen};
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::lines::{TextLine, split_into_lines};
+use crate::shell::tools::regex::{Regex, RegexSearchResult, RegexSyntax};
+use crate::shell::tools::unseen::{MAX_OUTPUT, make_unknown_text};
 
 /// The maximum number of patterns in one call of `grep`.
 const MAX_PATTERNS: usize = 64;
 
 /// The maximum number of times that `grep -o` may scan each byte of a line, on average.
-const MAX_ROUNDS: usize = 8;
+const MAX_SCANS_PER_BYTE: usize = 8;
 
-fn read(arguments: &[Text]) -> Option<(Options, Vec<Text>)> {
-    let mut options = Options::parse(arguments, "vEFGiqcxhsnowlLHab", "emABC", None)?;
-    let mut patterns: Vec<Text> = Vec::new();
+fn parse_options_and_patterns(arguments: &[PartialText]) -> Option<(FilterOptions, Vec<PartialText>)> {
+    let mut options = FilterOptions::parse(arguments, "vEFGiqcxhsnowlLHab", "emABC", None)?;
+    let mut patterns: Vec<PartialText> = Vec::new();
     for (letter, value) in &options.letters {
         if *letter == 'e' {
             patterns.push(value.clone());
         }
     }
     if patterns.is_empty() {
-        if options.operands.is_empty() {
+        if options.operand_indices.is_empty() {
             return None;
         }
-        patterns.push(arguments.get(options.operands.remove(0))?.clone());
+        patterns.push(arguments.get(options.operand_indices.remove(0))?.clone());
     }
     Some((options, patterns))
 }
 
-pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
-    Some(read(arguments)?.0.operands)
+pub(super) fn find_input_file_indices(arguments: &[PartialText]) -> Option<Vec<usize>> {
+    Some(parse_options_and_patterns(arguments)?.0.operand_indices)
 }
 
-pub(super) fn run(program: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let (options, patterns) = read(arguments)?;
-    if !options.has_only("vEFGiqcxhsnome") {
+pub(super) fn simulate_grep(
+    program: &str,
+    arguments: &[PartialText],
+    input: &PartialText,
+    needs: &Needs,
+) -> Option<CommandOutput> {
+    let (options, patterns) = parse_options_and_patterns(arguments)?;
+    if !options.has_only_options("vEFGiqcxhsnome") {
         return None;
     }
     let mut matchers = Vec::new();
-    let pattern_count: usize = patterns.iter().map(|pattern| pattern.known_start().split('\n').count()).sum();
+    let pattern_count: usize = patterns.iter().map(|pattern| pattern.known_prefix().split('\n').count()).sum();
     if pattern_count > MAX_PATTERNS {
         return None;
     }
     for pattern in &patterns {
-        for line in pattern.known()?.split('\n') {
-            matchers.push(Matcher::new(program, line, &options)?);
+        for line in pattern.as_known_str()?.split('\n') {
+            matchers.push(GrepPattern::new(program, line, &options)?);
         }
     }
-    let max_count = match options.value('m').map(|value| value.known().filter(|known| is_number(known))) {
-        None => usize::MAX,
-        Some(number) => number?.parse().ok()?,
-    };
-    let is_negated = options.has('v');
-    let is_unsupported_only_matching = options.has('o') && (is_negated || matchers.len() > 1);
-    if is_unsupported_only_matching || max_count == 0 || (options.has('c') && options.has('o')) {
+    let max_count =
+        match options.option_value('m').map(|value| value.as_known_str().filter(|known| is_unsigned_integer(known))) {
+            None => usize::MAX,
+            Some(number) => number?.parse().ok()?,
+        };
+    let is_negated = options.has_option('v');
+    let is_unsupported_only_matching = options.has_option('o') && (is_negated || matchers.len() > 1);
+    if is_unsupported_only_matching || max_count == 0 || (options.has_option('c') && options.has_option('o')) {
         return None;
     }
-    let mut grep = Grep {
+    let mut grep = GrepRun {
         matchers: &matchers,
         options: &options,
         needs,
-        output: Text::default(),
-        size: 0,
-        count: 0,
-        is_lost: false,
+        output: PartialText::default(),
+        processed_bytes: 0,
+        selected_count: 0,
+        has_undecided_line: false,
     };
-    for (index, line) in lines_of(input).iter().enumerate() {
-        if grep.count >= max_count {
+    for (index, line) in split_into_lines(input).iter().enumerate() {
+        if grep.selected_count >= max_count {
             break;
         }
-        let selected = grep.selects(line).map(|matches| matches != is_negated);
-        grep.print(line, index + 1, selected)?;
-        if grep.size > MAX_OUTPUT || (grep.is_lost && max_count != usize::MAX) {
+        let selected = grep.any_pattern_matches(line).map(|matches| matches != is_negated);
+        grep.print_line_if_selected(line, index + 1, selected)?;
+        if grep.processed_bytes > MAX_OUTPUT || (grep.has_undecided_line && max_count != usize::MAX) {
             return None;
         }
     }
-    Some(grep.finish())
+    Some(grep.into_output())
 }
 
 /// One compiled pattern of `grep`.
-enum Matcher {
+enum GrepPattern {
     /// The empty pattern, which matches every line.
     All,
     Regex(Regex),
 }
 
-impl Matcher {
-    fn new(program: &str, pattern: &str, options: &Options) -> Option<Self> {
-        let is_fixed = program == "fgrep" || options.has('F');
-        let is_extended = program == "egrep" || options.has('E');
+impl GrepPattern {
+    fn new(program: &str, pattern: &str, options: &FilterOptions) -> Option<Self> {
+        let is_fixed = program == "fgrep" || options.has_option('F');
+        let is_extended = program == "egrep" || options.has_option('E');
         // busybox and GNU grep disagree on a combination of `-F`, `-E` and `-G`.
-        if usize::from(is_fixed) + usize::from(is_extended) + usize::from(options.has('G')) > 1 {
+        if usize::from(is_fixed) + usize::from(is_extended) + usize::from(options.has_option('G')) > 1 {
             return None;
         }
-        if pattern.is_empty() && !options.has('x') {
+        if pattern.is_empty() && !options.has_option('x') {
             return Some(Self::All);
         }
         let (mut expression, syntax) = if is_fixed {
-            (escape_literal(pattern), Syntax::Extended)
+            (escape_regex_literal(pattern), RegexSyntax::Extended)
         } else {
-            (pattern.to_owned(), if is_extended { Syntax::Extended } else { Syntax::Basic })
+            (pattern.to_owned(), if is_extended { RegexSyntax::Extended } else { RegexSyntax::Basic })
         };
-        if options.has('x') {
+        if options.has_option('x') {
             expression = match (syntax, pattern.is_empty()) {
                 (_, true) => "^$".to_owned(),
-                (Syntax::Extended, _) => format!("^({expression})$"),
-                (Syntax::Basic, _) => format!("^\\({expression}\\)$"),
+                (RegexSyntax::Extended, _) => format!("^({expression})$"),
+                (RegexSyntax::Basic, _) => format!("^\\({expression}\\)$"),
             };
         }
-        let build = if options.has('i') { Regex::ignoring_case } else { Regex::new };
+        let build = if options.has_option('i') { Regex::new_ignoring_case } else { Regex::new };
         build(&expression, syntax).map(Self::Regex)
     }
 
-    fn matches(&self, line: &Line) -> Option<bool> {
+    fn matches_line(&self, line: &TextLine) -> Option<bool> {
         match self {
-            Self::All => line.is_certain().then_some(true),
-            Self::Regex(regex) if line.is_certain() => regex.is_match(&line.text),
+            Self::All => line.is_exactly_one_line().then_some(true),
+            Self::Regex(regex) if line.is_exactly_one_line() => regex.is_match(&line.text),
             Self::Regex(regex) => {
-                if regex.may_match_within(&line.text) {
+                if regex.may_match_ignoring_anchors(&line.text) {
                     None
                 } else {
                     Some(false)
@@ -131,7 +137,7 @@ impl Matcher {
 }
 
 /// Returns an extended regular expression that matches `literal` character for character.
-fn escape_literal(literal: &str) -> String {
+fn escape_regex_literal(literal: &str) -> String {
     let mut expression = String::new();
     for letter in literal.chars() {
         if "\\^$.[]|()*+?{}".contains(letter) {
@@ -142,25 +148,25 @@ fn escape_literal(literal: &str) -> String {
     expression
 }
 
-struct Grep<'g> {
-    matchers: &'g [Matcher],
-    options: &'g Options,
+struct GrepRun<'g> {
+    matchers: &'g [GrepPattern],
+    options: &'g FilterOptions,
     needs: &'g Needs,
-    output: Text,
+    output: PartialText,
     /// The total size in bytes of the lines that were processed, which bounds the size of the output.
-    size: usize,
+    processed_bytes: usize,
     /// The number of lines that are certainly selected.
-    count: usize,
+    selected_count: usize,
     /// True if, for some line, it is unknown if `grep` selects it.
-    is_lost: bool,
+    has_undecided_line: bool,
 }
 
-impl Grep<'_> {
+impl GrepRun<'_> {
     /// Returns true if any pattern matches `line`; `None` if that is unknown.
-    fn selects(&self, line: &Line) -> Option<bool> {
+    fn any_pattern_matches(&self, line: &TextLine) -> Option<bool> {
         let mut selected = Some(false);
         for matcher in self.matchers {
-            match matcher.matches(line) {
+            match matcher.matches_line(line) {
                 Some(true) => return Some(true),
                 Some(false) => {}
                 None => selected = None,
@@ -169,30 +175,30 @@ impl Grep<'_> {
         selected
     }
 
-    fn print(&mut self, line: &Line, line_number: usize, is_selected: Option<bool>) -> Option<()> {
-        self.size += line.text.size() + 1;
+    fn print_line_if_selected(&mut self, line: &TextLine, line_number: usize, is_selected: Option<bool>) -> Option<()> {
+        self.processed_bytes += line.text.size_in_bytes() + 1;
         match is_selected {
             // The unknown text may span several lines, of which any number may be selected.
-            Some(true) if !line.is_certain() => self.lose(),
+            Some(true) if !line.is_exactly_one_line() => self.print_unknown_for_undecided_line(),
             Some(true) => {
-                self.count += 1;
-                if self.options.has('o') {
-                    return self.print_parts(line.text.known()?);
+                self.selected_count += 1;
+                if self.options.has_option('o') {
+                    return self.print_only_matching_parts(line.text.as_known_str()?);
                 }
-                self.print_number(line_number);
-                self.output.push(&line.text);
+                self.print_line_number_if_enabled(line_number);
+                self.output.push_text(&line.text);
                 self.output.push_str("\n");
             }
             Some(false) => {}
-            None => self.lose(),
+            None => self.print_unknown_for_undecided_line(),
         }
         Some(())
     }
 
-    fn print_number(&mut self, line_number: usize) {
-        if self.options.has('n') {
-            if self.is_lost {
-                self.output.push(&unseen(Shape::Word, self.needs));
+    fn print_line_number_if_enabled(&mut self, line_number: usize) {
+        if self.options.has_option('n') {
+            if self.has_undecided_line {
+                self.output.push_text(&make_unknown_text(TextShape::Word, self.needs));
             } else {
                 self.output.push_str(&line_number.to_string());
             }
@@ -200,21 +206,21 @@ impl Grep<'_> {
         }
     }
 
-    fn print_parts(&mut self, line: &str) -> Option<()> {
-        let [Matcher::Regex(regex)] = self.matchers else { return None };
-        if self.options.has('n') {
+    fn print_only_matching_parts(&mut self, line: &str) -> Option<()> {
+        let [GrepPattern::Regex(regex)] = self.matchers else { return None };
+        if self.options.has_option('n') {
             return None;
         }
         let (mut from, mut steps) = (0, 0);
         while from < line.len() {
-            let regex_match = match regex.find_at(line, from) {
-                Found::At(regex_match) => regex_match,
-                Found::Nowhere => break,
-                Found::Unknown => return None,
+            let regex_match = match regex.find_first_match_from(line, from) {
+                RegexSearchResult::Match(regex_match) => regex_match,
+                RegexSearchResult::NoMatch => break,
+                RegexSearchResult::Unknown => return None,
             };
             let (start, end) = regex_match.span;
-            steps += regex.cost(line, from, &regex_match);
-            if start == end || steps > MAX_ROUNDS * (line.len() + 64) {
+            steps += regex.count_bytes_scanned(line, from, &regex_match);
+            if start == end || steps > MAX_SCANS_PER_BYTE * (line.len() + 64) {
                 return None;
             }
             self.output.push_str(line.get(start..end)?);
@@ -224,32 +230,36 @@ impl Grep<'_> {
         Some(())
     }
 
-    fn lose(&mut self) {
-        self.is_lost = true;
-        self.output.push(&unseen(Shape::Any, self.needs));
+    fn print_unknown_for_undecided_line(&mut self) {
+        self.has_undecided_line = true;
+        self.output.push_text(&make_unknown_text(TextShape::Any, self.needs));
     }
 
-    fn finish(self) -> Filtered {
-        let status = if self.count > 0 {
+    fn into_output(self) -> CommandOutput {
+        let status = if self.selected_count > 0 {
             Some(true)
-        } else if self.is_lost {
+        } else if self.has_undecided_line {
             None
         } else {
             Some(false)
         };
-        let has_names = self.options.operands.len() > 1 && !self.options.has('h');
-        let output = if self.options.has('q') {
-            Text::default()
+        let has_names = self.options.operand_indices.len() > 1 && !self.options.has_option('h');
+        let output = if self.options.has_option('q') {
+            PartialText::default()
         } else if has_names {
-            unseen(Shape::Any, self.needs)
-        } else if !self.options.has('c') {
+            make_unknown_text(TextShape::Any, self.needs)
+        } else if !self.options.has_option('c') {
             self.output
         } else {
-            let mut count = if self.is_lost { unseen(Shape::Word, self.needs) } else { self.count.to_string().into() };
+            let mut count = if self.has_undecided_line {
+                make_unknown_text(TextShape::Word, self.needs)
+            } else {
+                self.selected_count.to_string().into()
+            };
             count.push_str("\n");
             count
         };
-        Filtered { output, status }
+        CommandOutput { output, status }
     }
 }
 
@@ -257,7 +267,7 @@ impl Grep<'_> {
 mod tests {
     use super::super::tests::prints;
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     const CONFIG: &str = "# redis\nport 6379\nSAVE 60 1";
 
@@ -281,8 +291,8 @@ mod tests {
 
     #[test]
     fn selects_lines_that_contain_unknown_pieces() {
-        let mut input = Text::from("port 1\nrequirepass ");
-        input.push(&Unknown::new(Shape::Line, Needs::Budget).into());
+        let mut input = PartialText::from("port 1\nrequirepass ");
+        input.push_text(&UnknownPiece::new(TextShape::Line, Needs::Budget).into());
         input.push_str("\nsave 1\n");
         prints(&["grep", "port"], input.clone(), "port 1\n<Any>", Some(true));
         prints(&["grep", "^port"], input.clone(), "port 1\n", Some(true));
@@ -290,6 +300,6 @@ mod tests {
         prints(&["grep", "-v", "^save"], input.clone(), "port 1\nrequirepass <Line>\n", Some(true));
         prints(&["grep", "-q", "foo"], input.clone(), "", None);
         prints(&["grep", "-c", "foo"], input, "<Word>\n", None);
-        prints(&["grep", "-q", "^port"], Text::any(Needs::Budget), "", None);
+        prints(&["grep", "-q", "^port"], PartialText::fully_unknown(Needs::Budget), "", None);
     }
 }

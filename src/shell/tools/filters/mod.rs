@@ -15,15 +15,15 @@ mod options;
 mod seq;
 mod tr;
 
-pub(crate) use envsubst::envsubst;
+pub(crate) use envsubst::simulate_envsubst;
 
 use crate::needs::Needs;
-use crate::shell::text::Text;
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::unseen::{bounded, needs_of};
+use crate::shell::text::PartialText;
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::unseen::{find_first_missing_input, replace_with_unknown_if_too_large};
 
 /// Returns true if [`run_filter`] simulates the program with this name.
-pub(crate) fn is_filter(program: &str) -> bool {
+pub(crate) fn is_simulated_filter(program: &str) -> bool {
     matches!(
         program,
         "grep" | "egrep" | "fgrep" | "tr" | "cut" | "head" | "tail" | "basename" | "dirname" | "seq" | "expr" | "wc"
@@ -36,68 +36,69 @@ fn is_awk(program: &str) -> bool {
 
 /// Returns the indices of the arguments that are input files of the filter (`-` is the standard input); `None` if that
 /// is uncertain or `program` is not a filter.
-pub(crate) fn operands(program: &str, arguments: &[Text]) -> Option<Vec<usize>> {
+pub(crate) fn find_input_file_indices(program: &str, arguments: &[PartialText]) -> Option<Vec<usize>> {
     match program {
-        "grep" | "egrep" | "fgrep" => grep::operands(arguments),
-        "cut" => cut::operands(arguments),
-        "head" | "tail" => ends::operands(program, arguments),
-        "wc" => count::operands(arguments),
+        "grep" | "egrep" | "fgrep" => grep::find_input_file_indices(arguments),
+        "cut" => cut::find_input_file_indices(arguments),
+        "head" | "tail" => ends::find_input_file_indices(program, arguments),
+        "wc" => count::find_input_file_indices(arguments),
         "tr" | "basename" | "dirname" | "seq" | "expr" => Some(Vec::new()),
-        _ if is_awk(program) => awk::operands(arguments),
+        _ if is_awk(program) => awk::find_input_file_indices(arguments),
         _ => None,
     }
 }
 
 /// Simulates the filter `program`; `None` if it is not a filter or may do more than print. `arguments` includes the
 /// file names. `input` is the concatenated content of those files, or the standard input if there are none.
-pub(crate) fn run(program: &str, arguments: &[Text], input: &Text) -> Option<Filtered> {
-    let needs = needs_of(arguments.iter().chain([input]), &Needs::answer("what `{}` prints").with(program));
+pub(crate) fn run_filter(program: &str, arguments: &[PartialText], input: &PartialText) -> Option<CommandOutput> {
+    let needs =
+        find_first_missing_input(arguments.iter().chain([input]), &Needs::answer("what `{}` prints").with(program));
     let filtered = match program {
-        "grep" | "egrep" | "fgrep" => grep::run(program, arguments, input, &needs),
-        "cut" => cut::run(arguments, input, &needs),
-        "head" | "tail" => ends::run(program, arguments, input, &needs),
-        "wc" => count::run(arguments, input, &needs),
-        "tr" => tr::run(arguments, input, &needs),
-        "basename" => basename::basename(arguments, &needs),
-        "dirname" => basename::dirname(arguments, &needs),
-        "seq" => seq::run(arguments),
-        "expr" => expr::run(arguments),
-        _ if is_awk(program) => Some(awk::run(arguments, input, &needs)?),
+        "grep" | "egrep" | "fgrep" => grep::simulate_grep(program, arguments, input, &needs),
+        "cut" => cut::simulate_cut(arguments, input, &needs),
+        "head" | "tail" => ends::simulate_head_or_tail(program, arguments, input, &needs),
+        "wc" => count::simulate_wc(arguments, input, &needs),
+        "tr" => tr::simulate_tr(arguments, input, &needs),
+        "basename" => basename::simulate_basename(arguments, &needs),
+        "dirname" => basename::simulate_dirname(arguments, &needs),
+        "seq" => seq::simulate_seq(arguments),
+        "expr" => expr::simulate_expr(arguments),
+        _ if is_awk(program) => Some(awk::simulate_awk(arguments, input, &needs)?),
         _ => return None,
     };
-    Some(filtered.map_or_else(|| Filtered::unknown(&needs), |filtered| bound(filtered, &needs)))
+    Some(filtered.map_or_else(|| CommandOutput::unknown(&needs), |filtered| limit_output_size(filtered, &needs)))
 }
 
-fn bound(filtered: Filtered, needs: &Needs) -> Filtered {
-    Filtered { output: bounded(filtered.output, needs), status: filtered.status }
+fn limit_output_size(filtered: CommandOutput, needs: &Needs) -> CommandOutput {
+    CommandOutput { output: replace_with_unknown_if_too_large(filtered.output, needs), status: filtered.status }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::shell::text::Piece;
+    use crate::shell::text::TextPiece;
 
     /// Asserts the output and the exit status of a filter. In `expected`, `<Word>` stands for an unknown piece of that
     /// shape.
     #[track_caller]
     pub(in crate::shell::tools) fn prints(
         words: &[&str],
-        input: impl Into<Text>,
+        input: impl Into<PartialText>,
         expected: &str,
         status: Option<bool>,
     ) {
-        let arguments: Vec<Text> = words[1..].iter().map(|word| Text::from(*word)).collect();
-        let filtered = run(words[0], &arguments, &input.into()).unwrap();
+        let arguments: Vec<PartialText> = words[1..].iter().map(|word| PartialText::from(*word)).collect();
+        let filtered = run_filter(words[0], &arguments, &input.into()).unwrap();
         assert_eq!(shown(&filtered.output), expected, "{words:?}");
         assert_eq!(filtered.status, status, "{words:?}");
     }
 
-    pub(in crate::shell::tools) fn shown(text: &Text) -> String {
+    pub(in crate::shell::tools) fn shown(text: &PartialText) -> String {
         let mut shown = String::new();
         for piece in text.pieces() {
             match piece {
-                Piece::Known(known) => shown.push_str(known),
-                Piece::Unknown(unknown) => shown.push_str(&["<", &format!("{:?}", unknown.shape), ">"].concat()),
+                TextPiece::Known(known) => shown.push_str(known),
+                TextPiece::Unknown(unknown) => shown.push_str(&["<", &format!("{:?}", unknown.shape), ">"].concat()),
             }
         }
         shown
@@ -106,8 +107,8 @@ pub(super) mod tests {
     #[test]
     fn distinguishes_files_from_other_arguments() {
         let operands = |words: &[&str]| {
-            let arguments: Vec<Text> = words[1..].iter().map(|word| Text::from(*word)).collect();
-            operands(words[0], &arguments)
+            let arguments: Vec<PartialText> = words[1..].iter().map(|word| PartialText::from(*word)).collect();
+            find_input_file_indices(words[0], &arguments)
         };
         assert_eq!(operands(&["grep", "-v", "a", "file"]), Some(vec![2]));
         assert_eq!(operands(&["grep", "file", "-e", "a"]), Some(vec![0]));

@@ -2,15 +2,15 @@
 
 use std::fmt::Write;
 
-use super::options::is_number;
-use crate::shell::text::Text;
-use crate::shell::tools::filtered::Filtered;
+use super::options::is_unsigned_integer;
+use crate::shell::text::PartialText;
+use crate::shell::tools::filtered::CommandOutput;
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
-pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
+pub(super) fn simulate_seq(arguments: &[PartialText]) -> Option<CommandOutput> {
     let mut words = Vec::new();
     for word in arguments {
-        words.push(word.known()?);
+        words.push(word.as_known_str()?);
     }
     let (separator, words) = match words.as_slice() {
         ["-s", separator, rest @ ..] => (*separator, rest),
@@ -25,19 +25,19 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
     let (first, step, last) = match words {
         [last] => (1, 1, parse_number(last)?),
         [first, last] => (parse_number(first)?, 1, parse_number(last)?),
-        [first, step, last] => (parse_number(first)?, step_of(step)?, parse_number(last)?),
+        [first, step, last] => (parse_number(first)?, parse_nonzero_step(step)?, parse_number(last)?),
         _ => return None,
     };
-    format_sequence(first, step, last, separator).map(Filtered::success)
+    format_sequence(first, step, last, separator).map(CommandOutput::success)
 }
 
 /// Parses a number that has no leading zeros and no sign, which `seq` could read as an option.
 fn parse_number(word: &str) -> Option<i64> {
-    let is_plain = is_number(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
+    let is_plain = is_unsigned_integer(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
     if is_plain { word.parse().ok() } else { None }
 }
 
-fn step_of(word: &str) -> Option<i64> {
+fn parse_nonzero_step(word: &str) -> Option<i64> {
     let step = match word.strip_prefix('-') {
         Some(digits) => -parse_number(digits)?,
         None => parse_number(word)?,

@@ -1,23 +1,25 @@
 //! Simulates `tr` for sets of ASCII characters.
 
-use super::options::Options;
+use super::options::FilterOptions;
 use crate::needs::Needs;
-use crate::shell::text::{Piece, Shape, Text, Unknown};
-use crate::shell::tools::filtered::Filtered;
-use crate::shell::tools::pattern::named_ranges;
+use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
+use crate::shell::tools::filtered::CommandOutput;
+use crate::shell::tools::pattern::posix_class_ranges;
 
-pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
+pub(super) fn simulate_tr(arguments: &[PartialText], input: &PartialText, needs: &Needs) -> Option<CommandOutput> {
     // The options of `tr` precede its character sets.
-    let count =
-        arguments.iter().take_while(|word| word.known_start().starts_with('-') && word.known() != Some("-")).count();
+    let count = arguments
+        .iter()
+        .take_while(|word| word.known_prefix().starts_with('-') && word.as_known_str() != Some("-"))
+        .count();
     let (words, sets) = arguments.split_at_checked(count)?;
-    let options = Options::parse(words, "cCds", "", None)?;
-    let is_complement = options.has('c') || options.has('C');
-    let (first_set, second_set) = (sets.first()?.known()?, sets.get(1).map(Text::known));
-    let first = read_set(first_set)?;
+    let options = FilterOptions::parse(words, "cCds", "", None)?;
+    let is_complement = options.has_option('c') || options.has_option('C');
+    let (first_set, second_set) = (sets.first()?.as_known_str()?, sets.get(1).map(PartialText::as_known_str));
+    let first = expand_character_set(first_set)?;
     let second = match second_set {
         Some(second_set) => {
-            let second = read_set(second_set?)?;
+            let second = expand_character_set(second_set?)?;
             // The order of the characters in a class is unspecified, so only a conversion between the cases is certain.
             let are_cases = matches!((first_set, second_set?), ("[:lower:]", "[:upper:]") | ("[:upper:]", "[:lower:]"));
             let has_class = second_set?.contains("[:") || (first_set.contains("[:") && second.len() > 1);
@@ -28,48 +30,50 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
         }
         None => None,
     };
-    let table = match (second, options.has('d'), options.has('s')) {
-        (None, true, false) => Table::deleting(&first, is_complement),
-        (None, false, true) => Table::squeezing(&first, is_complement),
-        (Some(second), false, squeezes) if !is_complement => Table::mapping(&first, &second, squeezes)?,
+    let table = match (second, options.has_option('d'), options.has_option('s')) {
+        (None, true, false) => TranslationTable::for_deleting(&first, is_complement),
+        (None, false, true) => TranslationTable::for_squeezing(&first, is_complement),
+        (Some(second), false, squeezes) if !is_complement => {
+            TranslationTable::for_translating(&first, &second, squeezes)?
+        }
         _ => return None,
     };
-    (sets.len() <= 2).then(|| Filtered::success(table.apply(input, needs)))
+    (sets.len() <= 2).then(|| CommandOutput::success(table.translate_text(input, needs)))
 }
 
 /// The translation, deletion or squeezing that `tr` applies to each character.
-struct Table {
+struct TranslationTable {
     /// The replacement of each ASCII character, indexed by its code; `None` if the character is deleted.
     ascii: Vec<Option<char>>,
-    deletes_others: bool,
+    deletes_non_ascii: bool,
     /// For each ASCII code, true if a run of that character is squeezed into one, as by `tr -s`.
     squeezed: Vec<bool>,
-    squeezes_others: bool,
+    squeezes_non_ascii: bool,
 }
 
-impl Table {
+impl TranslationTable {
     fn identity() -> Self {
         let ascii = ('\0'..='\u{7f}').map(Some).collect();
-        Self { ascii, deletes_others: false, squeezed: vec![false; 128], squeezes_others: false }
+        Self { ascii, deletes_non_ascii: false, squeezed: vec![false; 128], squeezes_non_ascii: false }
     }
 
-    fn deleting(set: &[char], is_complement: bool) -> Self {
+    fn for_deleting(set: &[char], is_complement: bool) -> Self {
         let mut table = Self::identity();
-        table.deletes_others = is_complement;
+        table.deletes_non_ascii = is_complement;
         for replacement in &mut table.ascii {
             *replacement = replacement.filter(|letter| set.contains(letter) == is_complement);
         }
         table
     }
 
-    fn squeezing(set: &[char], is_complement: bool) -> Self {
+    fn for_squeezing(set: &[char], is_complement: bool) -> Self {
         let mut table = Self::identity();
-        table.squeezes_others = is_complement;
+        table.squeezes_non_ascii = is_complement;
         table.squeezed = ('\0'..='\u{7f}').map(|letter| set.contains(&letter) != is_complement).collect();
         table
     }
 
-    fn mapping(from_set: &[char], to_set: &[char], squeezes: bool) -> Option<Self> {
+    fn for_translating(from_set: &[char], to_set: &[char], squeezes: bool) -> Option<Self> {
         let mut table = Self::identity();
         let last = *to_set.last()?;
         for (index, letter) in from_set.iter().enumerate() {
@@ -82,33 +86,33 @@ impl Table {
         Some(table)
     }
 
-    fn image(&self, letter: char) -> Option<char> {
+    fn translate_char(&self, letter: char) -> Option<char> {
         match usize::try_from(u32::from(letter)).ok().and_then(|code| self.ascii.get(code)) {
             Some(replacement) => *replacement,
-            None if self.deletes_others => None,
+            None if self.deletes_non_ascii => None,
             None => Some(letter),
         }
     }
 
-    fn squeezes(&self, letter: char) -> bool {
+    fn squeezes_repeats_of(&self, letter: char) -> bool {
         let code = usize::try_from(u32::from(letter)).ok();
-        code.and_then(|code| self.squeezed.get(code)).copied().unwrap_or(self.squeezes_others)
+        code.and_then(|code| self.squeezed.get(code)).copied().unwrap_or(self.squeezes_non_ascii)
     }
 
-    fn apply(&self, input: &Text, needs: &Needs) -> Text {
-        let mut output = Text::default();
+    fn translate_text(&self, input: &PartialText, needs: &Needs) -> PartialText {
+        let mut output = PartialText::default();
         let mut last = None;
         for piece in input.pieces() {
             match piece {
-                Piece::Known(known) => {
+                TextPiece::Known(known) => {
                     let mut changed = String::with_capacity(known.len());
                     for letter in known.chars() {
                         // `tr` works on bytes, so it may squeeze equal bytes within one multi-byte character.
-                        if !letter.is_ascii() && self.squeezes_others {
-                            return Text::any(needs.clone());
+                        if !letter.is_ascii() && self.squeezes_non_ascii {
+                            return PartialText::fully_unknown(needs.clone());
                         }
-                        let Some(replacement) = self.image(letter) else { continue };
-                        if last == Some(replacement) && self.squeezes(replacement) {
+                        let Some(replacement) = self.translate_char(letter) else { continue };
+                        if last == Some(replacement) && self.squeezes_repeats_of(replacement) {
                             continue;
                         }
                         last = Some(replacement);
@@ -116,10 +120,10 @@ impl Table {
                     }
                     output.push_str(&changed);
                 }
-                Piece::Unknown(unknown) => {
-                    let changed = self.apply_unseen(unknown);
-                    let Some(changed) = changed else { return Text::any(needs.clone()) };
-                    output.push_piece(&Piece::Unknown(changed));
+                TextPiece::Unknown(unknown) => {
+                    let changed = self.translate_unknown_piece(unknown);
+                    let Some(changed) = changed else { return PartialText::fully_unknown(needs.clone()) };
+                    output.push_piece(&TextPiece::Unknown(changed));
                     last = None;
                 }
             }
@@ -128,49 +132,51 @@ impl Table {
     }
 
     /// Returns the piece that `tr` makes of the `unknown` piece; `None` if that depends on the neighbouring characters.
-    fn apply_unseen(&self, unknown: &Unknown) -> Option<Unknown> {
-        let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_hold(*letter));
-        let may_be_non_ascii = unknown.shape != Shape::Word;
-        if letters().any(|letter| self.squeezes(letter))
-            || letters().filter_map(|letter| self.image(letter)).any(|letter| self.squeezes(letter))
-            || (may_be_non_ascii && self.squeezes_others)
+    fn translate_unknown_piece(&self, unknown: &UnknownPiece) -> Option<UnknownPiece> {
+        let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_contain(*letter));
+        let may_be_non_ascii = unknown.shape != TextShape::Word;
+        if letters().any(|letter| self.squeezes_repeats_of(letter))
+            || letters().filter_map(|letter| self.translate_char(letter)).any(|letter| self.squeezes_repeats_of(letter))
+            || (may_be_non_ascii && self.squeezes_non_ascii)
         {
             return None;
         }
-        let is_unchanged =
-            letters().all(|letter| self.image(letter) == Some(letter)) && !(may_be_non_ascii && self.deletes_others);
+        let is_unchanged = letters().all(|letter| self.translate_char(letter) == Some(letter))
+            && !(may_be_non_ascii && self.deletes_non_ascii);
         if is_unchanged {
             return Some(unknown.clone());
         }
-        let replacements: Option<String> = letters().map(|letter| self.image(letter)).collect();
-        let is_word = unknown.shape == Shape::Word
-            && replacements
-                .is_some_and(|replacements| replacements.chars().all(|replacement| Shape::Word.may_hold(replacement)))
-            && !letters().any(|letter| unknown.shape.may_begin_with(letter) && self.image(letter) == Some('-'));
+        let replacements: Option<String> = letters().map(|letter| self.translate_char(letter)).collect();
+        let is_word = unknown.shape == TextShape::Word
+            && replacements.is_some_and(|replacements| {
+                replacements.chars().all(|replacement| TextShape::Word.may_contain(replacement))
+            })
+            && !letters()
+                .any(|letter| unknown.shape.may_begin_with(letter) && self.translate_char(letter) == Some('-'));
         let shape = if is_word {
-            Shape::Word
-        } else if letters().any(|letter| self.image(letter) == Some('\n')) {
-            Shape::Any
-        } else if letters().any(|letter| self.image(letter).is_some_and(char::is_whitespace))
-            || unknown.shape > Shape::Line
+            TextShape::Word
+        } else if letters().any(|letter| self.translate_char(letter) == Some('\n')) {
+            TextShape::Any
+        } else if letters().any(|letter| self.translate_char(letter).is_some_and(char::is_whitespace))
+            || unknown.shape > TextShape::Line
         {
-            Shape::Line
+            TextShape::Line
         } else {
-            unknown.shape.max(Shape::Field)
+            unknown.shape.max(TextShape::Field)
         };
-        Some(Unknown::new(shape, unknown.needs.clone()))
+        Some(UnknownPiece::new(shape, unknown.needs.clone()))
     }
 }
 
 /// Expands a set of `tr` into its characters, in order; `None` if it has anything but ASCII characters, ranges, classes
 /// and simple escapes.
-fn read_set(set: &str) -> Option<Vec<char>> {
+fn expand_character_set(set: &str) -> Option<Vec<char>> {
     let mut letters = Vec::new();
     let mut rest = set;
     while !rest.is_empty() {
         if let Some(named) = rest.strip_prefix("[:") {
             let (name, after) = named.split_once(":]")?;
-            let ranges = named_ranges(name)?;
+            let ranges = posix_class_ranges(name)?;
             letters.extend(ranges.iter().flat_map(|(first, last)| *first..=*last));
             rest = after;
             continue;
@@ -178,12 +184,12 @@ fn read_set(set: &str) -> Option<Vec<char>> {
         if rest.starts_with("[=") || (rest.starts_with('[') && rest.contains('*')) {
             return None;
         }
-        let first = read_letter(&mut rest)?;
+        let first = consume_char_or_escape(&mut rest)?;
         let range = rest.strip_prefix('-').filter(|after| !after.is_empty());
         let last = match range {
             Some(after) => {
                 rest = after;
-                read_letter(&mut rest)?
+                consume_char_or_escape(&mut rest)?
             }
             None => first,
         };
@@ -195,7 +201,7 @@ fn read_set(set: &str) -> Option<Vec<char>> {
     (!letters.is_empty()).then_some(letters)
 }
 
-fn read_letter(rest: &mut &str) -> Option<char> {
+fn consume_char_or_escape(rest: &mut &str) -> Option<char> {
     let mut letters = rest.chars();
     let mut letter = letters.next().filter(char::is_ascii)?;
     if letter == '\\' {
@@ -208,7 +214,7 @@ fn read_letter(rest: &mut &str) -> Option<char> {
             'a' => '\u{7}',
             'b' => '\u{8}',
             '\\' => '\\',
-            '0'..='3' => return read_octal(rest),
+            '0'..='3' => return consume_octal_escape(rest),
             _ => return None,
         };
     }
@@ -217,7 +223,7 @@ fn read_letter(rest: &mut &str) -> Option<char> {
 }
 
 /// Parses and consumes an octal escape, such as `\012`.
-fn read_octal(rest: &mut &str) -> Option<char> {
+fn consume_octal_escape(rest: &mut &str) -> Option<char> {
     let digits = rest.get(1..4)?;
     let code = u32::from_str_radix(digits, 8).ok()?;
     *rest = rest.get(4..)?;
@@ -245,12 +251,12 @@ mod tests {
 
     #[test]
     fn derives_the_shape_of_unknown_pieces() {
-        let unknown_text = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        prints(&["tr", ",", " "], unknown_text(Shape::Word), "<Word>", Some(true));
-        prints(&["tr", "A-Z", "a-z"], unknown_text(Shape::Word), "<Word>", Some(true));
-        prints(&["tr", "_", "-"], unknown_text(Shape::Word), "<Field>", Some(true));
-        prints(&["tr", "-d", "\\n"], unknown_text(Shape::Any), "<Line>", Some(true));
-        prints(&["tr", "-d", ":"], unknown_text(Shape::Word), "<Field>", Some(true));
-        prints(&["tr", "-s", " "], unknown_text(Shape::Line), "<Any>", Some(true));
+        let unknown_text = |shape| PartialText::from(UnknownPiece::new(shape, Needs::Budget));
+        prints(&["tr", ",", " "], unknown_text(TextShape::Word), "<Word>", Some(true));
+        prints(&["tr", "A-Z", "a-z"], unknown_text(TextShape::Word), "<Word>", Some(true));
+        prints(&["tr", "_", "-"], unknown_text(TextShape::Word), "<Field>", Some(true));
+        prints(&["tr", "-d", "\\n"], unknown_text(TextShape::Any), "<Line>", Some(true));
+        prints(&["tr", "-d", ":"], unknown_text(TextShape::Word), "<Field>", Some(true));
+        prints(&["tr", "-s", " "], unknown_text(TextShape::Line), "<Any>", Some(true));
     }
 }

@@ -1,10 +1,10 @@
 use proptest::prelude::*;
 
-use super::{draw, known, run_shells};
+use super::{arbitrary_known_text, check_random_samples, run_in_real_shells};
 use crate::shell::dialect::Dialect;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 use crate::shell::tools::arithmetic::tests::Set;
-use crate::shell::tools::arithmetic::{Value, Variables, evaluate};
+use crate::shell::tools::arithmetic::{ArithmeticValue, ArithmeticVariables, evaluate_arithmetic};
 
 const VALUES: &[&str] =
     &["", "0", "5", "-3", "010", "0x1F", "08", "b", "a+1", " 7 ", "x", "9223372036854775807", "1 2", "--4"];
@@ -90,7 +90,7 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
     for (name, value) in ["a", "b"].into_iter().zip(values) {
         variables.0.insert(name.to_owned(), value.as_str().into());
     }
-    let value = evaluate(&expression.into(), &mut variables, dialect);
+    let value = evaluate_arithmetic(&expression.into(), &mut variables, dialect);
     // An unmatched `)` would close the script's `$((` too early, so the sample is skipped.
     let mut depth = 0_i32;
     if !expression.chars().all(|letter| {
@@ -100,7 +100,7 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
         return None;
     }
     let script = format!("a=$1 b=$2; x=$(( {expression} )) && echo \"$x|$a|$b|${{c-}}\"");
-    for real in run_shells(dialect, &script, &[&values[0], &values[1]]) {
+    for real in run_in_real_shells(dialect, &script, &[&values[0], &values[1]]) {
         let output = real.output.unwrap_or_default();
         let Some(parts) = output.strip_suffix('\n') else {
             assert!(value.is_none(), "{expression} {values:?} gives {value:?} but fails");
@@ -112,36 +112,38 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
         }
         for (name, real) in ["a", "b", "c"].into_iter().zip(&parts[1..]) {
             let text = match variables.get(name) {
-                Value::Set(text) => text,
-                Value::Unset => Text::default(),
-                Value::Unknown => continue,
+                ArithmeticValue::Set(text) => text,
+                ArithmeticValue::Unset => PartialText::default(),
+                ArithmeticValue::Unknown => continue,
             };
-            assert!(text.may_be(real), "{expression} {values:?} leaves {name} as {text:?}, but it is {real}");
+            assert!(text.may_equal(real), "{expression} {values:?} leaves {name} as {text:?}, but it is {real}");
         }
     }
     Some(value.is_some())
 }
 
 fn variable_values(plain: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
-    prop::collection::vec(known(plain, 1), 2)
+    prop::collection::vec(arbitrary_known_text(plain, 1), 2)
 }
 
 #[test]
 fn expressions_agree_with_the_shells() {
-    draw((portable_expression(), variable_values(&["0", "5", "-3", "12"])), 70, |(expression, values)| {
-        compare_with_shells(&expression, &values, Dialect::Posix)
-    });
-    draw((portable_expression(), variable_values(VALUES)), 25, |(expression, values)| {
+    check_random_samples(
+        (portable_expression(), variable_values(&["0", "5", "-3", "12"])),
+        70,
+        |(expression, values)| compare_with_shells(&expression, &values, Dialect::Posix),
+    );
+    check_random_samples((portable_expression(), variable_values(VALUES)), 25, |(expression, values)| {
         compare_with_shells(&expression, &values, Dialect::Posix)
     });
 }
 
 #[test]
 fn bash_expressions_agree_with_bash() {
-    draw((bash_expression(), variable_values(&["0", "5", "-3", "12"])), 60, |(expression, values)| {
+    check_random_samples((bash_expression(), variable_values(&["0", "5", "-3", "12"])), 60, |(expression, values)| {
         compare_with_shells(&expression, &values, Dialect::Bash)
     });
-    draw((bash_expression(), variable_values(VALUES)), 20, |(expression, values)| {
+    check_random_samples((bash_expression(), variable_values(VALUES)), 20, |(expression, values)| {
         compare_with_shells(&expression, &values, Dialect::Bash)
     });
 }
@@ -149,7 +151,7 @@ fn bash_expressions_agree_with_bash() {
 #[test]
 fn random_token_sequences_agree_with_the_shells() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        draw((known(TOKENS, 5), variable_values(VALUES)), 0, |(expression, values)| {
+        check_random_samples((arbitrary_known_text(TOKENS, 5), variable_values(VALUES)), 0, |(expression, values)| {
             compare_with_shells(&expression, &values, dialect)
         });
     }

@@ -7,89 +7,93 @@ use std::cell::Cell;
 use proptest::prelude::*;
 
 use super::test::RealFiles;
-use super::{Sample, draw, unseen};
+use super::{TextSample, arbitrary_unknown_piece, check_random_samples};
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::ReplacePlace;
-use crate::shell::text::{Shape, Text, Unknown};
-use crate::shell::tools::arithmetic::evaluate;
+use crate::shell::syntax::ReplaceScope;
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
+use crate::shell::tools::arithmetic::evaluate_arithmetic;
 use crate::shell::tools::arithmetic::tests::Set;
 use crate::shell::tools::condition::{ConditionWord, evaluate_condition};
-use crate::shell::tools::echo::echo;
-use crate::shell::tools::filters::{envsubst, operands, run};
-use crate::shell::tools::pattern::{End, Fragment, Length, Pattern};
-use crate::shell::tools::printf::printf;
+use crate::shell::tools::echo::simulate_echo;
+use crate::shell::tools::filters::{find_input_file_indices, run_filter, simulate_envsubst};
+use crate::shell::tools::pattern::{ExpandedWordPart, MatchLength, Pattern, RemovalSide};
+use crate::shell::tools::printf::evaluate_printf;
 use crate::shell::tools::sed::SedCall;
-use crate::shell::tools::split::split;
+use crate::shell::tools::split::split_into_fields;
 use crate::shell::tools::test::evaluate_test;
 
 const FILTERS: [&str; 14] =
     ["grep", "egrep", "fgrep", "tr", "cut", "head", "tail", "basename", "dirname", "seq", "expr", "wc", "awk", "none"];
 
 /// Runs every simulated command and expansion with these arguments and this input.
-fn run_every_tool(words: &[Text], input: &Text) {
+fn run_every_tool(words: &[PartialText], input: &PartialText) {
     let mut variables = Set::default();
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        echo(words, dialect);
-        printf(words, dialect);
+        simulate_echo(words, dialect);
+        evaluate_printf(words, dialect);
         evaluate_test("[", words, dialect, &RealFiles);
         evaluate_test("test", words, dialect, &RealFiles);
-        evaluate(input, &mut variables, dialect);
-        let fragments: Vec<Fragment> = words.iter().map(|word| Fragment::expanded(word.clone())).collect();
+        evaluate_arithmetic(input, &mut variables, dialect);
+        let fragments: Vec<ExpandedWordPart> =
+            words.iter().map(|word| ExpandedWordPart::from_unquoted_expansion(word.clone())).collect();
         let pattern = Pattern::new(&fragments, dialect);
         pattern.matches(input);
-        for end in [End::Start, End::Finish] {
-            pattern.remove(input, end, Length::Shortest);
-            pattern.remove(input, end, Length::Longest);
+        for end in [RemovalSide::Prefix, RemovalSide::Suffix] {
+            pattern.remove_prefix_or_suffix(input, end, MatchLength::Shortest);
+            pattern.remove_prefix_or_suffix(input, end, MatchLength::Longest);
         }
-        pattern.replace(input, ReplacePlace::All, &"x".into());
-        pattern.replace(input, ReplacePlace::End, &"x".into());
-        split(&fragments, " \t\n");
-        split(&[Fragment::expanded(input.clone())], ",é ");
+        pattern.replace_matches(input, ReplaceScope::All, &"x".into());
+        pattern.replace_matches(input, ReplaceScope::End, &"x".into());
+        split_into_fields(&fragments, " \t\n");
+        split_into_fields(&[ExpandedWordPart::from_unquoted_expansion(input.clone())], ",é ");
     }
     let condition: Vec<ConditionWord> = words
         .iter()
-        .map(|word| ConditionWord { fragments: vec![Fragment::bare(word.clone())], is_bare: true })
+        .map(|word| ConditionWord {
+            fragments: vec![ExpandedWordPart::from_unquoted_literal(word.clone())],
+            is_bare: true,
+        })
         .collect();
     evaluate_condition(&condition, &RealFiles, &mut variables);
-    if let Some(program) = SedCall::read(words).and_then(|call| call.program) {
-        program.apply_text(input);
+    if let Some(program) = SedCall::parse_arguments(words).and_then(|call| call.program) {
+        program.apply_to_text(input);
     }
     for name in FILTERS {
-        operands(name, words);
-        run(name, words, input);
+        find_input_file_indices(name, words);
+        run_filter(name, words, input);
     }
-    envsubst(words, input, &|_| Some("x".into()));
+    simulate_envsubst(words, input, &|_| Some("x".into()));
 }
 
 #[test]
 fn no_text_causes_a_panic() {
-    let piece = || prop_oneof![3 => ".{0,6}".prop_map(|text: String| Sample::known(&text)), 1 => unseen()];
+    let piece = || prop_oneof![3 => ".{0,6}".prop_map(|text: String| TextSample::from_known(&text)), 1 => arbitrary_unknown_piece()];
     let text = move || {
         prop::collection::vec(piece(), 0..4).prop_map(|pieces| {
-            let mut sample = Sample::default();
+            let mut sample = TextSample::default();
             for piece in &pieces {
                 sample.push(piece);
             }
             sample.text
         })
     };
-    draw((prop::collection::vec(text(), 0..5), text()), 0, |(words, input)| {
+    check_random_samples((prop::collection::vec(text(), 0..5), text()), 0, |(words, input)| {
         run_every_tool(&words, &input);
         None
     });
 }
 
 /// Returns four long texts: one long line, many lines, and two with many unknown pieces.
-fn long_texts() -> [Text; 4] {
+fn long_texts() -> [PartialText; 4] {
     let many = 1 << 13;
-    let mut unknown = Text::default();
-    let mut stretches = Text::default();
+    let mut unknown = PartialText::default();
+    let mut stretches = PartialText::default();
     for _ in 0..many / 8 {
         unknown.push_str("a b ");
-        unknown.push(&Unknown::new(Shape::Line, Needs::Budget).into());
+        unknown.push_text(&UnknownPiece::new(TextShape::Line, Needs::Budget).into());
         unknown.push_str("\n");
         stretches.push_str("ab");
-        stretches.push(&Unknown::new(Shape::Any, Needs::Budget).into());
+        stretches.push_text(&UnknownPiece::new(TextShape::Any, Needs::Budget).into());
     }
     ["a".repeat(many).into(), "a b\n".repeat(many / 4).into(), unknown, stretches]
 }
@@ -113,7 +117,7 @@ fn long_texts_finish_quickly() {
     let ended = Cell::new(0);
     for input in long_texts() {
         for words in calls {
-            let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
+            let words: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
             run_every_tool(&words, &input);
             ended.set(ended.get() + 1);
         }

@@ -1,26 +1,27 @@
 use proptest::prelude::*;
 
 use super::test::RealFiles;
-use super::{Sample, draw, run_shells, sample};
+use super::{TextSample, arbitrary_sample, check_random_samples, run_in_real_shells};
 use crate::shell::dialect::Dialect;
-use crate::shell::tools::arithmetic::Variables;
+use crate::shell::tools::arithmetic::ArithmeticVariables;
 use crate::shell::tools::arithmetic::tests::Set;
 use crate::shell::tools::condition::{ConditionWord, evaluate_condition};
-use crate::shell::tools::pattern::Fragment;
-use crate::shell::tools::truth::Truth;
+use crate::shell::tools::pattern::ExpandedWordPart;
+use crate::shell::tools::truth::ConditionResult;
 
 /// A part of a word in `[[ … ]]`: a literal, or an unquoted or quoted expansion of a script argument.
 #[derive(Debug, Clone)]
 enum Part {
     Bare(&'static str),
-    Expanded(Sample),
-    Quoted(Sample),
+    Expanded(TextSample),
+    Quoted(TextSample),
 }
 
 type Word = Vec<Part>;
 
 fn arbitrary_operand() -> impl Strategy<Value = Word> {
-    let value = || sample(&["a", "b", "-", "*", "?", "[ab]", "5", "redis-0", ".", "^", "$", "+", "(a|b)", "x"], 3);
+    let value =
+        || arbitrary_sample(&["a", "b", "-", "*", "?", "[ab]", "5", "redis-0", ".", "^", "$", "+", "(a|b)", "x"], 3);
     let part = prop_oneof![
         3 => prop::sample::select(&["a", "b", "*", "?", "[a-c]", "redis", "5", "x", "a.c", "ab"][..]).prop_map(Part::Bare),
         2 => value().prop_map(Part::Expanded),
@@ -66,7 +67,7 @@ fn arbitrary_condition() -> impl Strategy<Value = Vec<Word>> {
 
 #[test]
 fn conditions_agree_with_bash() {
-    draw(arbitrary_condition(), 60, |words| {
+    check_random_samples(arbitrary_condition(), 60, |words| {
         let mut script = "FIVE=5; [[".to_owned();
         let mut arguments = Vec::new();
         let mut condition_words = Vec::new();
@@ -78,7 +79,7 @@ fn conditions_agree_with_bash() {
                 match part {
                     Part::Bare(bare) => {
                         script.push_str(bare);
-                        fragments.push(Fragment::bare(*bare));
+                        fragments.push(ExpandedWordPart::from_unquoted_literal(*bare));
                     }
                     Part::Expanded(sample) | Part::Quoted(sample) => {
                         arguments.push(sample.real.clone());
@@ -88,7 +89,11 @@ fn conditions_agree_with_bash() {
                         let quote = if is_quoted { "\"" } else { "" };
                         script.extend([quote, &expansion, quote]);
                         let text = sample.text.clone();
-                        fragments.push(if is_quoted { Fragment::quoted(text) } else { Fragment::expanded(text) });
+                        fragments.push(if is_quoted {
+                            ExpandedWordPart::from_quoted_text(text)
+                        } else {
+                            ExpandedWordPart::from_unquoted_expansion(text)
+                        });
                     }
                 }
             }
@@ -100,11 +105,11 @@ fn conditions_agree_with_bash() {
         variables.set("FIVE", Some(5));
         let truth = evaluate_condition(&condition_words, &RealFiles, &mut variables);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        for real in run_shells(Dialect::Bash, &script, &arguments) {
-            if let Some(is_true) = truth.status() {
+        for real in run_in_real_shells(Dialect::Bash, &script, &arguments) {
+            if let Some(is_true) = truth.is_success() {
                 assert_eq!(Some(is_true), real.status.map(|code| code == 0), "{script} {arguments:?} gives {truth:?}");
             }
         }
-        is_known.then_some(truth != Truth::Unknown)
+        is_known.then_some(truth != ConditionResult::Unknown)
     });
 }

@@ -1,9 +1,12 @@
 use proptest::prelude::*;
 
-use super::sed::regex;
-use super::{Sample, draw, holds, known, reals, run, run_both, sample, status_holds, texts};
+use super::sed::arbitrary_regex;
+use super::{
+    TextSample, arbitrary_known_text, arbitrary_sample, assert_output_possible, assert_status_possible,
+    check_random_samples, partial_texts, real_values, run_real_tool, run_system_and_busybox_tool,
+};
 use crate::left_out::left_out;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 use crate::shell::tools::filters;
 
 const LINES: &[&str] = &[
@@ -11,32 +14,36 @@ const LINES: &[&str] = &[
     "12", "é",
 ];
 
-fn compare_with_real(name: &str, arguments: &[Sample], input: &Sample) -> Option<bool> {
-    let filtered = filters::run(name, &texts(arguments), &input.text)?;
-    for real in run_both(name, &reals(arguments), &input.real) {
-        holds(&filtered.output, &real, &(name, arguments, input));
-        status_holds(filtered.status, &real, &(name, arguments, input));
+fn compare_with_real(name: &str, arguments: &[TextSample], input: &TextSample) -> Option<bool> {
+    let filtered = filters::run_filter(name, &partial_texts(arguments), &input.text)?;
+    for real in run_system_and_busybox_tool(name, &real_values(arguments), &input.real) {
+        assert_output_possible(&filtered.output, &real, &(name, arguments, input));
+        assert_status_possible(filtered.status, &real, &(name, arguments, input));
     }
-    let is_known = input.is_known() && arguments.iter().all(Sample::is_known);
-    is_known.then(|| filtered.output.known().is_some())
+    let is_known = input.is_known() && arguments.iter().all(TextSample::is_known);
+    is_known.then(|| filtered.output.as_known_str().is_some())
 }
 
-fn compare_literal_call(name: &str, words: &[&str], input: &Sample) -> Option<bool> {
-    let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
+fn compare_literal_call(name: &str, words: &[&str], input: &TextSample) -> Option<bool> {
+    let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
     compare_with_real(name, &arguments, input)
 }
 
 #[test]
 fn grep_agrees_with_real_tools() {
     let flags = prop::sample::select(&["-v", "-i", "-q", "-c", "-x", "-n", "-vc", "-m1", "-s", "-h", "-e", "--"][..]);
-    let patterns = any::<bool>().prop_flat_map(|is_extended| (Just(is_extended), regex(is_extended)));
-    draw((prop::option::of(flags), patterns, sample(LINES, 12)), 75, |(flag, (is_extended, regex), input)| {
-        let mut words = if is_extended { vec!["-E"] } else { Vec::new() };
-        words.extend(flag);
-        words.push(&regex);
-        compare_literal_call("grep", &words, &input)
-    });
-    draw((known(LINES, 3), sample(LINES, 12)), 60, |(literal, input)| {
+    let patterns = any::<bool>().prop_flat_map(|is_extended| (Just(is_extended), arbitrary_regex(is_extended)));
+    check_random_samples(
+        (prop::option::of(flags), patterns, arbitrary_sample(LINES, 12)),
+        75,
+        |(flag, (is_extended, regex), input)| {
+            let mut words = if is_extended { vec!["-E"] } else { Vec::new() };
+            words.extend(flag);
+            words.push(&regex);
+            compare_literal_call("grep", &words, &input)
+        },
+    );
+    check_random_samples((arbitrary_known_text(LINES, 3), arbitrary_sample(LINES, 12)), 60, |(literal, input)| {
         compare_literal_call("grep", &["-F", "--", &literal], &input)?;
         compare_literal_call("fgrep", &["-ix", "-e", &literal], &input)
     });
@@ -44,7 +51,9 @@ fn grep_agrees_with_real_tools() {
 
 #[test]
 fn grep_only_matching_agrees_with_real_tools() {
-    draw((regex(true), sample(LINES, 12)), 50, |(regex, input)| compare_literal_call("grep", &["-oE", &regex], &input));
+    check_random_samples((arbitrary_regex(true), arbitrary_sample(LINES, 12)), 50, |(regex, input)| {
+        compare_literal_call("grep", &["-oE", &regex], &input)
+    });
 }
 
 const COMMON_OF_TR: &[&[&str]] = &[
@@ -92,8 +101,13 @@ fn tr_agrees_with_real_tools() {
         "\\q",
     ];
     let flags = prop::sample::select(&["", "", "-d", "-s", "-c", "-cd", "-ds", "-C", "-cs"][..]);
-    draw(
-        (flags, known(pieces, 3), prop::option::of(known(pieces, 3)), sample(LINES, 10)),
+    check_random_samples(
+        (
+            flags,
+            arbitrary_known_text(pieces, 3),
+            prop::option::of(arbitrary_known_text(pieces, 3)),
+            arbitrary_sample(LINES, 10),
+        ),
         4,
         |(flag, first_set, second_set, input)| {
             let mut words = if flag.is_empty() { Vec::new() } else { vec![flag] };
@@ -103,23 +117,31 @@ fn tr_agrees_with_real_tools() {
         },
     );
     let common = prop::sample::select(COMMON_OF_TR);
-    draw((common, sample(LINES, 10)), 100, |(words, input)| compare_literal_call("tr", words, &input));
+    check_random_samples((common, arbitrary_sample(LINES, 10)), 100, |(words, input)| {
+        compare_literal_call("tr", words, &input)
+    });
 }
 
 #[test]
 fn cut_agrees_with_real_tools() {
     let lists = || prop::sample::select(&["1", "2", "1,3", "2-", "-2", "3,1", "2-3", "0", "-", "1-1,2", "3-2", ""][..]);
     let delimiters = prop::sample::select(&[":", ",", " ", "a", "::", "-", ""][..]);
-    draw((lists(), delimiters, any::<bool>(), sample(LINES, 12)), 30, |(list, delimiter, is_strict, input)| {
-        let mut words = vec!["-d", delimiter, "-f", list];
-        if is_strict {
-            words.push("-s");
-        }
-        compare_literal_call("cut", &words, &input)
-    });
-    draw((lists(), prop::sample::select(&["-c", "-b", "-f"][..]), sample(LINES, 12)), 30, |(list, flag, input)| {
-        compare_literal_call("cut", &[flag, list], &input)
-    });
+    check_random_samples(
+        (lists(), delimiters, any::<bool>(), arbitrary_sample(LINES, 12)),
+        30,
+        |(list, delimiter, is_strict, input)| {
+            let mut words = vec!["-d", delimiter, "-f", list];
+            if is_strict {
+                words.push("-s");
+            }
+            compare_literal_call("cut", &words, &input)
+        },
+    );
+    check_random_samples(
+        (lists(), prop::sample::select(&["-c", "-b", "-f"][..]), arbitrary_sample(LINES, 12)),
+        30,
+        |(list, flag, input)| compare_literal_call("cut", &[flag, list], &input),
+    );
 }
 
 const ENDS: &[&[&str]] = &[
@@ -144,9 +166,11 @@ const ENDS: &[&[&str]] = &[
 #[test]
 fn head_and_tail_agree_with_real_tools() {
     let words = prop::sample::select(ENDS);
-    draw((words, prop::sample::select(&["head", "tail"][..]), sample(LINES, 14)), 50, |(words, name, input)| {
-        compare_literal_call(name, words, &input)
-    });
+    check_random_samples(
+        (words, prop::sample::select(&["head", "tail"][..]), arbitrary_sample(LINES, 14)),
+        50,
+        |(words, name, input)| compare_literal_call(name, words, &input),
+    );
 }
 
 const COUNTS: &[&[&str]] = &[&["-l"], &["-c"], &["-w"], &[], &["-lw"], &["-m"]];
@@ -154,20 +178,26 @@ const COUNTS: &[&[&str]] = &[&["-l"], &["-c"], &["-w"], &[], &["-lw"], &["-m"]];
 #[test]
 fn wc_agrees_with_real_tools() {
     let words = prop::sample::select(COUNTS);
-    draw((words, sample(LINES, 14)), 40, |(words, input)| compare_literal_call("wc", words, &input));
+    check_random_samples((words, arbitrary_sample(LINES, 14)), 40, |(words, input)| {
+        compare_literal_call("wc", words, &input)
+    });
 }
 
 #[test]
 fn basename_and_dirname_agree_with_real_tools() {
     let pieces = &["/", "/", "a", "b.conf", "etc", ".", "-", "//", "redis.conf", " "];
     let names = prop::sample::select(&["basename", "dirname"][..]);
-    draw(
-        (names, sample(pieces, 5), prop::option::weighted(0.3, sample(&[".conf", "a", "conf", "/", "-"], 1))),
+    check_random_samples(
+        (
+            names,
+            arbitrary_sample(pieces, 5),
+            prop::option::weighted(0.3, arbitrary_sample(&[".conf", "a", "conf", "/", "-"], 1)),
+        ),
         70,
         |(name, path, suffix)| {
             let mut arguments = vec![path];
             arguments.extend(suffix);
-            compare_with_real(name, &arguments, &Sample::default())
+            compare_with_real(name, &arguments, &TextSample::default())
         },
     );
 }
@@ -175,15 +205,15 @@ fn basename_and_dirname_agree_with_real_tools() {
 #[test]
 fn seq_agrees_with_real_tools() {
     let pieces = &["1", "2", "3", "10", "0", "-1", "-2", "05", "1.5", "x", "", "-s,", "-w", "7"];
-    draw((1..30_i32, 1..9_i32, 0..60_i32), 100, |(first, step, last)| {
+    check_random_samples((1..30_i32, 1..9_i32, 0..60_i32), 100, |(first, step, last)| {
         let (first, step, last) = (first.to_string(), step.to_string(), last.to_string());
-        compare_literal_call("seq", &[&last], &Sample::default())?;
-        compare_literal_call("seq", &[&last, &format!("-{step}"), &first], &Sample::default())?;
-        compare_literal_call("seq", &["-s,", &first, &step, &last], &Sample::default())
+        compare_literal_call("seq", &[&last], &TextSample::default())?;
+        compare_literal_call("seq", &[&last, &format!("-{step}"), &first], &TextSample::default())?;
+        compare_literal_call("seq", &["-s,", &first, &step, &last], &TextSample::default())
     });
-    draw(prop::collection::vec(known(pieces, 1), 0..4), 2, |words| {
-        let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
-        compare_with_real("seq", &arguments, &Sample::default())
+    check_random_samples(prop::collection::vec(arbitrary_known_text(pieces, 1), 0..4), 2, |words| {
+        let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
+        compare_with_real("seq", &arguments, &TextSample::default())
     });
 }
 
@@ -225,30 +255,38 @@ fn expr_agrees_with_real_tools() {
         "00",
         "9223372036854775807",
     ];
-    draw(prop::collection::vec(known(pieces, 1), 0..6), 5, |words| {
-        let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
-        compare_with_real("expr", &arguments, &Sample::default())
+    check_random_samples(prop::collection::vec(arbitrary_known_text(pieces, 1), 0..6), 5, |words| {
+        let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
+        compare_with_real("expr", &arguments, &TextSample::default())
     });
     let numbers = || prop::sample::select(&["1", "2", "10", "0", "-3", "64"][..]);
     let operators = || prop::sample::select(&["+", "-", "*", "/", "%", "=", "<", ">=", "|", "&", "!="][..]);
-    draw(
+    check_random_samples(
         (numbers(), operators(), numbers(), operators(), numbers()),
         80,
         |(first, first_operator, second, second_operator, third)| {
-            compare_literal_call("expr", &[first, first_operator, second, second_operator, third], &Sample::default())
+            compare_literal_call(
+                "expr",
+                &[first, first_operator, second, second_operator, third],
+                &TextSample::default(),
+            )
         },
     );
-    draw((known(&["a", "b", "1", "redis-"], 4), regex(false)), 70, |(string, regex)| {
-        compare_literal_call("expr", &[&format!("x{string}"), ":", &format!("x{regex}")], &Sample::default())
-    });
+    check_random_samples(
+        (arbitrary_known_text(&["a", "b", "1", "redis-"], 4), arbitrary_regex(false)),
+        70,
+        |(string, regex)| {
+            compare_literal_call("expr", &[&format!("x{string}"), ":", &format!("x{regex}")], &TextSample::default())
+        },
+    );
 }
 
 #[test]
 fn awk_agrees_with_real_tools() {
     let guards = prop_oneof![
         3 => Just(String::new()),
-        2 => regex(true).prop_map(|regex| format!("/{regex}/")),
-        1 => regex(true).prop_map(|regex| format!("!/{regex}/ ")),
+        2 => arbitrary_regex(true).prop_map(|regex| format!("/{regex}/")),
+        1 => arbitrary_regex(true).prop_map(|regex| format!("!/{regex}/ ")),
         1 => prop::sample::select(&["NR==2", "NR == 1 ", "NR>1"][..]).prop_map(str::to_owned),
     ];
     let actions = prop::sample::select(
@@ -268,31 +306,41 @@ fn awk_agrees_with_real_tools() {
         ][..],
     );
     let separators = prop::sample::select(&["", "", ":", ",", " ", "|", ".", "-", "/", "\\t", "ab", "x"][..]);
-    draw((guards, actions, separators, sample(LINES, 12)), 40, |(guard, action, separator, input)| {
-        let program = format!("{guard}{action}");
-        if program.is_empty() {
-            return None;
-        }
-        let mut words = if separator.is_empty() { Vec::new() } else { vec!["-F", separator] };
-        words.push(&program);
-        compare_literal_call("awk", &words, &input)
-    });
+    check_random_samples(
+        (guards, actions, separators, arbitrary_sample(LINES, 12)),
+        40,
+        |(guard, action, separator, input)| {
+            let program = format!("{guard}{action}");
+            if program.is_empty() {
+                return None;
+            }
+            let mut words = if separator.is_empty() { Vec::new() } else { vec!["-F", separator] };
+            words.push(&program);
+            compare_literal_call("awk", &words, &input)
+        },
+    );
 }
 
 #[test]
 fn envsubst_agrees_with_the_real_tool() {
     let pieces =
         &["$", "$PORT", "${PORT}", "${", "}", "PORT", "$UNSET", "a", " ", "\n", "$5", "\\", "${PORT", "_", "é"];
-    draw((sample(pieces, 6), prop::option::of(known(pieces, 2))), 95, |(input, format)| {
-        let arguments: Vec<Text> = format.iter().map(|format| format.as_str().into()).collect();
-        let variables = |name: &str| (name == "PORT").then(|| "6379".into());
-        let filtered = filters::envsubst(&arguments, &input.text, &variables);
-        let mut words = vec!["env", "PORT=6379", "envsubst"];
-        words.extend(format.as_deref());
-        match run(&words, &input.real) {
-            Some(real) if real.status != Some(127) => holds(&filtered.output, &real, &(&words, &input)),
-            _ => left_out("the comparison with envsubst", "envsubst is not installed; it is part of gettext"),
-        }
-        input.is_known().then(|| filtered.output.known().is_some())
-    });
+    check_random_samples(
+        (arbitrary_sample(pieces, 6), prop::option::of(arbitrary_known_text(pieces, 2))),
+        95,
+        |(input, format)| {
+            let arguments: Vec<PartialText> = format.iter().map(|format| format.as_str().into()).collect();
+            let variables = |name: &str| (name == "PORT").then(|| "6379".into());
+            let filtered = filters::simulate_envsubst(&arguments, &input.text, &variables);
+            let mut words = vec!["env", "PORT=6379", "envsubst"];
+            words.extend(format.as_deref());
+            match run_real_tool(&words, &input.real) {
+                Some(real) if real.status != Some(127) => {
+                    assert_output_possible(&filtered.output, &real, &(&words, &input))
+                }
+                _ => left_out("the comparison with envsubst", "envsubst is not installed; it is part of gettext"),
+            }
+            input.is_known().then(|| filtered.output.as_known_str().is_some())
+        },
+    );
 }

@@ -1,9 +1,12 @@
 use proptest::prelude::*;
 
-use super::{Sample, draw, holds, reals, run_shells, sample, status_holds, texts};
+use super::{
+    TextSample, arbitrary_sample, assert_output_possible, assert_status_possible, check_random_samples, partial_texts,
+    real_values, run_in_real_shells,
+};
 use crate::shell::dialect::Dialect;
-use crate::shell::tools::echo::echo;
-use crate::shell::tools::printf::printf;
+use crate::shell::tools::echo::simulate_echo;
+use crate::shell::tools::printf::evaluate_printf;
 
 const DIALECTS: [Dialect; 2] = [Dialect::Posix, Dialect::Bash];
 
@@ -46,21 +49,23 @@ const PRINTED: &[&str] = &[
 
 /// Compares the simulated `echo` with the real shells. Samples with a backslash in an unknown piece are skipped,
 /// because the simulation assumes there is none.
-fn compare_echo_with_shells(words: &[Sample], dialect: Dialect) -> Option<bool> {
-    if words.iter().any(Sample::hides_backslash) {
+fn compare_echo_with_shells(words: &[TextSample], dialect: Dialect) -> Option<bool> {
+    if words.iter().any(TextSample::has_backslash_in_unknown_piece) {
         return None;
     }
-    let output = echo(&texts(words), dialect);
-    for real in run_shells(dialect, "echo \"$@\"", &reals(words)) {
-        holds(&output, &real, &words);
+    let output = simulate_echo(&partial_texts(words), dialect);
+    for real in run_in_real_shells(dialect, "echo \"$@\"", &real_values(words)) {
+        assert_output_possible(&output, &real, &words);
     }
-    words.iter().all(Sample::is_known).then(|| output.known().is_some())
+    words.iter().all(TextSample::is_known).then(|| output.as_known_str().is_some())
 }
 
 #[test]
 fn echo_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw(prop::collection::vec(sample(ECHOED, 3), 0..4), 25, |words| compare_echo_with_shells(&words, dialect));
+        check_random_samples(prop::collection::vec(arbitrary_sample(ECHOED, 3), 0..4), 25, |words| {
+            compare_echo_with_shells(&words, dialect)
+        });
     }
 }
 
@@ -68,24 +73,26 @@ fn echo_agrees_with_the_shells() {
 fn echo_output_is_known_for_common_words() {
     let words = &["maxmemory", "1gb", "port 6379", "-x", "a=b", "# redis", "\"\"", "/data", "\n"];
     for dialect in DIALECTS {
-        draw(prop::collection::vec(sample(words, 3), 0..4), 100, |words| compare_echo_with_shells(&words, dialect));
+        check_random_samples(prop::collection::vec(arbitrary_sample(words, 3), 0..4), 100, |words| {
+            compare_echo_with_shells(&words, dialect)
+        });
     }
 }
 
-fn compare_printf_with_shells(words: &[Sample], dialect: Dialect) -> Option<bool> {
-    let printed = printf(&texts(words), dialect);
-    for real in run_shells(dialect, "printf \"$@\"", &reals(words)) {
-        holds(&printed.output, &real, &words);
-        status_holds(printed.status, &real, &words);
+fn compare_printf_with_shells(words: &[TextSample], dialect: Dialect) -> Option<bool> {
+    let printed = evaluate_printf(&partial_texts(words), dialect);
+    for real in run_in_real_shells(dialect, "printf \"$@\"", &real_values(words)) {
+        assert_output_possible(&printed.output, &real, &words);
+        assert_status_possible(printed.status, &real, &words);
     }
-    words.iter().all(Sample::is_known).then(|| printed.output.known().is_some())
+    words.iter().all(TextSample::is_known).then(|| printed.output.as_known_str().is_some())
 }
 
 #[test]
 fn printf_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        let arguments = prop::collection::vec(sample(PRINTED, 1), 0..4);
-        draw((sample(FORMATS, 4), arguments), 15, |(format, arguments)| {
+        let arguments = prop::collection::vec(arbitrary_sample(PRINTED, 1), 0..4);
+        check_random_samples((arbitrary_sample(FORMATS, 4), arguments), 15, |(format, arguments)| {
             let mut words = vec![format];
             words.extend(arguments);
             compare_printf_with_shells(&words, dialect)
@@ -97,8 +104,8 @@ fn printf_agrees_with_the_shells() {
 fn printf_output_is_known_for_common_formats() {
     let formats = &["%s", "%s\\n", "maxmemory %s\\n", "%d", "%5d", "%x", "\\t", "%%", "a b", "%-4s", "%.2s", "%b"];
     for dialect in DIALECTS {
-        let arguments = prop::collection::vec(sample(&["5", "12", "010", "-3"], 1), 1..4);
-        draw((sample(formats, 4), arguments), 70, |(format, arguments)| {
+        let arguments = prop::collection::vec(arbitrary_sample(&["5", "12", "010", "-3"], 1), 1..4);
+        check_random_samples((arbitrary_sample(formats, 4), arguments), 70, |(format, arguments)| {
             let mut words = vec![format];
             words.extend(arguments);
             compare_printf_with_shells(&words, dialect)

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 
-use super::{Sample, draw, holds, run_shells, sample};
+use super::{TextSample, arbitrary_sample, assert_output_possible, check_random_samples, run_in_real_shells};
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::ReplacePlace;
-use crate::shell::tools::pattern::{End, Fragment, Length, Pattern};
+use crate::shell::syntax::ReplaceScope;
+use crate::shell::tools::pattern::{ExpandedWordPart, MatchLength, Pattern, RemovalSide};
 
 const DIALECTS: [Dialect; 2] = [Dialect::Posix, Dialect::Bash];
 
@@ -42,31 +42,31 @@ const SUBJECTS: &[&str] = &["a", "b", "c", "-", "/", ".", "1", "ab", "]", "[", "
 const COMMON_SUBJECTS: &[&str] = &["a", "b", "c", "-", "/", ".", "1", "ab"];
 
 /// The three parts of a test pattern: an unquoted expansion, a quoted expansion, and another unquoted expansion.
-type PatternParts = (Sample, Sample, Sample);
+type PatternParts = (TextSample, TextSample, TextSample);
 
 fn pattern_parts(pieces: &'static [&'static str]) -> impl Strategy<Value = PatternParts> {
-    (sample(pieces, 3), sample(pieces, 1), sample(pieces, 2))
+    (arbitrary_sample(pieces, 3), arbitrary_sample(pieces, 1), arbitrary_sample(pieces, 2))
 }
 
 fn build_pattern(parts: &PatternParts, dialect: Dialect) -> Pattern {
     let (prefix, quoted, suffix) = parts;
     let fragments = [
-        Fragment::expanded(prefix.text.clone()),
-        Fragment::quoted(quoted.text.clone()),
-        Fragment::expanded(suffix.text.clone()),
+        ExpandedWordPart::from_unquoted_expansion(prefix.text.clone()),
+        ExpandedWordPart::from_quoted_text(quoted.text.clone()),
+        ExpandedWordPart::from_unquoted_expansion(suffix.text.clone()),
     ];
     Pattern::new(&fragments, dialect)
 }
 
-fn are_all_known(subject: &Sample, parts: &PatternParts) -> bool {
+fn are_all_known(subject: &TextSample, parts: &PatternParts) -> bool {
     subject.is_known() && parts.0.is_known() && parts.1.is_known() && parts.2.is_known()
 }
 
-fn compare_match_with_shells(subject: &Sample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
+fn compare_match_with_shells(subject: &TextSample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
     let matches = build_pattern(parts, dialect).matches(&subject.text);
     let script = "case $1 in $2\"$3\"$4) exit 0;; esac; exit 1";
     let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real];
-    for real in run_shells(dialect, script, &arguments) {
+    for real in run_in_real_shells(dialect, script, &arguments) {
         if let Some(matches) = matches {
             assert_eq!(Some(i32::from(!matches)), real.status, "{subject:?} {parts:?}");
         }
@@ -77,30 +77,30 @@ fn compare_match_with_shells(subject: &Sample, parts: &PatternParts, dialect: Di
 #[test]
 fn matching_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw((sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 30, |(subject, parts)| {
+        check_random_samples((arbitrary_sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 30, |(subject, parts)| {
             compare_match_with_shells(&subject, &parts, dialect)
         });
-        let common = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
-        draw(common, 100, |(subject, parts)| compare_match_with_shells(&subject, &parts, dialect));
+        let common = (arbitrary_sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
+        check_random_samples(common, 100, |(subject, parts)| compare_match_with_shells(&subject, &parts, dialect));
     }
 }
 
-fn compare_removal_with_shells(subject: &Sample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
+fn compare_removal_with_shells(subject: &TextSample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
     let mut all_known = true;
     let operations = [
-        ("#", End::Start, Length::Shortest),
-        ("##", End::Start, Length::Longest),
-        ("%", End::Finish, Length::Shortest),
-        ("%%", End::Finish, Length::Longest),
+        ("#", RemovalSide::Prefix, MatchLength::Shortest),
+        ("##", RemovalSide::Prefix, MatchLength::Longest),
+        ("%", RemovalSide::Suffix, MatchLength::Shortest),
+        ("%%", RemovalSide::Suffix, MatchLength::Longest),
     ];
     let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real];
     for (operator, end, length) in operations {
-        let output = build_pattern(parts, dialect).remove(&subject.text, end, length);
+        let output = build_pattern(parts, dialect).remove_prefix_or_suffix(&subject.text, end, length);
         let script = format!("printf %s \"${{1{operator}$2\"$3\"$4}}\"");
-        for real in run_shells(dialect, &script, &arguments) {
-            holds(&output, &real, &(operator, subject, parts));
+        for real in run_in_real_shells(dialect, &script, &arguments) {
+            assert_output_possible(&output, &real, &(operator, subject, parts));
         }
-        all_known &= output.known().is_some();
+        all_known &= output.as_known_str().is_some();
     }
     are_all_known(subject, parts).then_some(all_known)
 }
@@ -108,31 +108,32 @@ fn compare_removal_with_shells(subject: &Sample, parts: &PatternParts, dialect: 
 #[test]
 fn removal_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw((sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 20, |(subject, parts)| {
+        check_random_samples((arbitrary_sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 20, |(subject, parts)| {
             compare_removal_with_shells(&subject, &parts, dialect)
         });
-        let common = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
-        draw(common, 100, |(subject, parts)| compare_removal_with_shells(&subject, &parts, dialect));
+        let common = (arbitrary_sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
+        check_random_samples(common, 100, |(subject, parts)| compare_removal_with_shells(&subject, &parts, dialect));
     }
 }
 
 #[test]
 fn replacement_agrees_with_bash() {
     let places =
-        [("/", ReplacePlace::First), ("//", ReplacePlace::All), ("/#", ReplacePlace::Start), ("/%", ReplacePlace::End)];
-    let samples = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON), sample(&["x", "", "&", "\\", "-"], 2));
-    draw(samples, 35, |(subject, parts, with)| {
+        [("/", ReplaceScope::First), ("//", ReplaceScope::All), ("/#", ReplaceScope::Start), ("/%", ReplaceScope::End)];
+    let samples =
+        (arbitrary_sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON), arbitrary_sample(&["x", "", "&", "\\", "-"], 2));
+    check_random_samples(samples, 35, |(subject, parts, with)| {
         let mut all_known = true;
         let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real, &with.real];
         for (operator, place) in places {
-            let output = build_pattern(&parts, Dialect::Bash).replace(&subject.text, place, &with.text);
+            let output = build_pattern(&parts, Dialect::Bash).replace_matches(&subject.text, place, &with.text);
             for with in ["$5", "\"$5\""] {
                 let script = format!("v=$1; printf %s \"${{v{operator}$2\"$3\"$4/{with}}}\"");
-                for real in run_shells(Dialect::Bash, &script, &arguments) {
-                    holds(&output, &real, &(operator, &subject, &parts, with));
+                for real in run_in_real_shells(Dialect::Bash, &script, &arguments) {
+                    assert_output_possible(&output, &real, &(operator, &subject, &parts, with));
                 }
             }
-            all_known &= output.known().is_some();
+            all_known &= output.as_known_str().is_some();
         }
         (are_all_known(&subject, &parts) && with.is_known()).then_some(all_known)
     });

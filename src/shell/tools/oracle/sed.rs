@@ -1,12 +1,15 @@
 use crate::needs::Needs;
 use proptest::prelude::*;
 
-use super::{Real, Sample, draw, holds, run, run_both, sample};
-use crate::shell::text::{Shape, Text, Unknown};
+use super::{
+    RealToolResult, TextSample, arbitrary_sample, assert_output_possible, check_random_samples, run_real_tool,
+    run_system_and_busybox_tool,
+};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::sed::SedCall;
 
 /// Generates a basic or an extended regular expression.
-pub(super) fn regex(is_extended: bool) -> impl Strategy<Value = String> {
+pub(super) fn arbitrary_regex(is_extended: bool) -> impl Strategy<Value = String> {
     let operator = move |operator: &str| if is_extended { operator.to_owned() } else { format!("\\{operator}") };
     let atoms = &[
         "a",
@@ -52,7 +55,7 @@ pub(super) fn regex(is_extended: bool) -> impl Strategy<Value = String> {
 fn arbitrary_address(is_extended: bool) -> impl Strategy<Value = String> {
     let single = || {
         prop_oneof![
-            3 => regex(is_extended).prop_map(|regex| format!("/{regex}/")),
+            3 => arbitrary_regex(is_extended).prop_map(|regex| format!("/{regex}/")),
             1 => prop::sample::select(&["1", "2", "3", "$"][..]).prop_map(str::to_owned),
         ]
     };
@@ -69,12 +72,12 @@ fn arbitrary_command(is_extended: bool) -> impl Strategy<Value = String> {
         prop::sample::select(&["", "x", "[&]", "\\1", "b\\1-", "port 1", "\\n", "\\&", "\\\\", "<\\2>", "\\/"][..]);
     let flags = prop::sample::select(&["", "", "g", "2", "p", "I", "gI"][..]);
     let function = prop_oneof![
-        4 => (regex(is_extended), with, flags).prop_map(|(regex, with, flags)| format!("s/{regex}/{with}/{flags}")),
+        4 => (arbitrary_regex(is_extended), with, flags).prop_map(|(regex, with, flags)| format!("s/{regex}/{with}/{flags}")),
         1 => prop::sample::select(&["d", "p", "q", "a more", "i\\\nmore", "c other", "s,a,b,;s|b|c|"][..]).prop_map(str::to_owned),
     ];
     prop_oneof![
         8 => (arbitrary_address(is_extended), function).prop_map(|(address, function)| format!("{address}{function}")),
-        1 => (regex(is_extended), regex(is_extended)).prop_map(|(first, second)| format!("/{first}/{{s/{second}/y/;s/a/b/}}")),
+        1 => (arbitrary_regex(is_extended), arbitrary_regex(is_extended)).prop_map(|(first, second)| format!("/{first}/{{s/{second}/y/;s/a/b/}}")),
     ]
 }
 
@@ -82,13 +85,13 @@ const LINES: &[&str] =
     &["a", "b", "c", "x", " ", "1", "-", ".", "#", "port", "ab", "\n", "\n", "aab", "[", "\\", "&", "A"];
 
 /// A call of `sed`: its flags `-E` and `-n`, its commands and its input.
-type SedCase = (bool, bool, Vec<String>, Sample);
+type SedCase = (bool, bool, Vec<String>, TextSample);
 
 fn arbitrary_call(lines: &'static [&'static str]) -> impl Strategy<Value = SedCase> {
     any::<bool>().prop_flat_map(move |is_extended| {
         let commands = prop::collection::vec(arbitrary_command(is_extended), 1..3);
         let is_quiet = prop::bool::weighted(0.2);
-        (Just(is_extended), is_quiet, commands, sample(lines, 12))
+        (Just(is_extended), is_quiet, commands, arbitrary_sample(lines, 12))
     })
 }
 
@@ -102,21 +105,21 @@ fn compare_with_real_sed((is_extended, is_quiet, commands, input): SedCase) -> O
         words.push("-n");
     }
     words.push(&script);
-    let arguments: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
-    let program = SedCall::read(&arguments)?.program;
-    let output = program.map(|program| program.apply_text(&input.text));
-    for real in run_both("sed", &words, &input.real) {
+    let arguments: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
+    let program = SedCall::parse_arguments(&arguments)?.program;
+    let output = program.map(|program| program.apply_to_text(&input.text));
+    for real in run_system_and_busybox_tool("sed", &words, &input.real) {
         if let Some(output) = &output {
             assert_eq!(real.status, Some(0), "{words:?}");
-            holds(output, &real, &(&words, &input));
+            assert_output_possible(output, &real, &(&words, &input));
         }
     }
-    input.is_known().then(|| output.is_some_and(|output| output.known().is_some()))
+    input.is_known().then(|| output.is_some_and(|output| output.as_known_str().is_some()))
 }
 
 #[test]
 fn sed_output_agrees_with_real_tools() {
-    draw(arbitrary_call(LINES), 40, compare_with_real_sed);
+    check_random_samples(arbitrary_call(LINES), 40, compare_with_real_sed);
 }
 
 /// Uses random sequences of `sed` syntax as the script, which may be invalid.
@@ -127,9 +130,9 @@ fn sed_parsing_agrees_with_real_tools() {
         "\\(", "\\)", "(", ")", "|", "\n", " ", "s/a/b/", "/a/", "q", "#", "\\1", "\\n", "+", "?", "i", "c", "n", "=",
         "~", "0", "2", "I",
     ];
-    draw((sample(pieces, 7), any::<bool>()), 0, |(script, is_extended)| {
-        let script = script.text.known().map(str::to_owned)?;
-        compare_with_real_sed((is_extended, false, vec![script], Sample::known("ab\nb/a\n\nc\n")))
+    check_random_samples((arbitrary_sample(pieces, 7), any::<bool>()), 0, |(script, is_extended)| {
+        let script = script.text.as_known_str().map(str::to_owned)?;
+        compare_with_real_sed((is_extended, false, vec![script], TextSample::from_known("ab\nb/a\n\nc\n")))
     });
 }
 
@@ -144,7 +147,7 @@ fn edit_with_real_sed(tool: &[&str], words: &[&str], content: &str) -> Option<St
     command_line.extend(words);
     let path = file.to_str()?;
     command_line.push(path);
-    run(&command_line, "")?;
+    run_real_tool(&command_line, "")?;
     let edited = std::fs::read_to_string(&file).ok();
     std::fs::remove_dir_all(&folder).ok()?;
     edited
@@ -152,17 +155,17 @@ fn edit_with_real_sed(tool: &[&str], words: &[&str], content: &str) -> Option<St
 
 #[test]
 fn sed_in_place_agrees_with_real_tools() {
-    draw(arbitrary_call(LINES), 40, |(_, _, commands, input)| {
+    check_random_samples(arbitrary_call(LINES), 40, |(_, _, commands, input)| {
         let script = commands.join("\n");
         let words = ["-i", "-E", &script];
-        let arguments: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
-        let program = SedCall::read(&arguments)?.program;
-        let output = program.map(|program| program.apply_text(&input.text));
+        let arguments: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
+        let program = SedCall::parse_arguments(&arguments)?.program;
+        let output = program.map(|program| program.apply_to_text(&input.text));
         for tool in [&["sed"][..], &["busybox", "sed"]] {
             let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &words, &input.real)) else { break };
-            holds(output, &Real { output: Some(edited), status: None }, &(&words, &input));
+            assert_output_possible(output, &RealToolResult { output: Some(edited), status: None }, &(&words, &input));
         }
-        input.is_known().then(|| output.is_some_and(|output| output.known().is_some()))
+        input.is_known().then(|| output.is_some_and(|output| output.as_known_str().is_some()))
     });
 }
 
@@ -171,23 +174,32 @@ fn sed_substitutes_unknown_words() {
     let words = prop::sample::select(&["a", "/data", "a/g", "a/p/b", "a/w/nonexistent/x", "b/e", "a:b", "a|b"][..]);
     let delimiters = prop::sample::select(&["/", "|", ",", ":"][..]);
     let flags = prop::sample::select(&["", "g"][..]);
-    draw((regex(false), words, delimiters, flags, sample(LINES, 8)), 0, |(regex, word, delimiter, flags, input)| {
-        if regex.contains(delimiter) || word.contains('|') {
-            return None;
-        }
-        let real = format!("s{delimiter}{regex}{delimiter}x{word}{delimiter}{flags}");
-        let mut script = Text::from(format!("s{delimiter}{regex}{delimiter}x"));
-        script.push(&Unknown::new(Shape::Word, Needs::Budget).into());
-        script.push_str(delimiter);
-        script.push_str(flags);
-        let program = SedCall::read(&["-i".into(), script])?.program;
-        let output = program.map(|program| program.apply_text(&input.text));
-        for tool in [&["sed"][..], &["busybox", "sed"]] {
-            let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &["-i", &real], &input.real)) else {
-                break;
-            };
-            holds(output, &Real { output: Some(edited), status: None }, &(&real, &input));
-        }
-        None
-    });
+    check_random_samples(
+        (arbitrary_regex(false), words, delimiters, flags, arbitrary_sample(LINES, 8)),
+        0,
+        |(regex, word, delimiter, flags, input)| {
+            if regex.contains(delimiter) || word.contains('|') {
+                return None;
+            }
+            let real = format!("s{delimiter}{regex}{delimiter}x{word}{delimiter}{flags}");
+            let mut script = PartialText::from(format!("s{delimiter}{regex}{delimiter}x"));
+            script.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
+            script.push_str(delimiter);
+            script.push_str(flags);
+            let program = SedCall::parse_arguments(&["-i".into(), script])?.program;
+            let output = program.map(|program| program.apply_to_text(&input.text));
+            for tool in [&["sed"][..], &["busybox", "sed"]] {
+                let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &["-i", &real], &input.real))
+                else {
+                    break;
+                };
+                assert_output_possible(
+                    output,
+                    &RealToolResult { output: Some(edited), status: None },
+                    &(&real, &input),
+                );
+            }
+            None
+        },
+    );
 }

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 
-use super::{draw, run_shells, sample};
+use super::{arbitrary_sample, check_random_samples, run_in_real_shells};
 use crate::shell::dialect::Dialect;
-use crate::shell::tools::pattern::Fragment;
-use crate::shell::tools::split::split;
+use crate::shell::tools::pattern::ExpandedWordPart;
+use crate::shell::tools::split::split_into_fields;
 
 const VALUES: &[&str] = &["a", "b", " ", "  ", "\t", "\n", ":", ",", "::", "x y", "-", "é"];
 
@@ -11,8 +11,8 @@ const VALUES: &[&str] = &["a", "b", " ", "  ", "\t", "\n", ":", ",", "::", "x y"
 fn field_splitting_agrees_with_the_shells() {
     let kinds = prop::collection::vec(0..3_usize, 0..4);
     let ifs = prop::sample::select(&[" \t\n", " \t\n", ":", ", ", "", " ", "a"][..]);
-    let values = prop::collection::vec(sample(VALUES, 4), 3);
-    draw((kinds, values, ifs), 60, |(kinds, values, ifs)| {
+    let values = prop::collection::vec(arbitrary_sample(VALUES, 4), 3);
+    check_random_samples((kinds, values, ifs), 60, |(kinds, values, ifs)| {
         let mut script = "set -f; IFS=$4; one=$1 two=$2 three=$3; set --".to_owned();
         script.push(' ');
         let mut fragments = Vec::new();
@@ -20,29 +20,29 @@ fn field_splitting_agrees_with_the_shells() {
         for ((kind, value), name) in kinds.iter().zip(&values).zip(["one", "two", "three"]) {
             match kind {
                 0 => {
-                    fragments.push(Fragment::bare("l"));
+                    fragments.push(ExpandedWordPart::from_unquoted_literal("l"));
                     script.push('l');
                 }
                 1 => {
-                    fragments.push(Fragment::quoted(value.text.clone()));
+                    fragments.push(ExpandedWordPart::from_quoted_text(value.text.clone()));
                     script.push_str(&["\"${", name, "}\""].concat());
                 }
                 _ => {
-                    fragments.push(Fragment::expanded(value.text.clone()));
+                    fragments.push(ExpandedWordPart::from_unquoted_expansion(value.text.clone()));
                     script.push_str(&["${", name, "}"].concat());
                 }
             }
             is_known &= *kind == 0 || value.is_known();
         }
         script.push_str("; for field do printf '%s\\001' \"$field\"; done");
-        let fields = split(&fragments, ifs);
+        let fields = split_into_fields(&fragments, ifs);
         let arguments = [values[0].real.as_str(), &values[1].real, &values[2].real, ifs];
-        for real in run_shells(Dialect::Posix, &script, &arguments) {
+        for real in run_in_real_shells(Dialect::Posix, &script, &arguments) {
             let Some(fields) = &fields else { break };
             let output = real.output.unwrap();
             let seen: Vec<&str> = output.split_terminator('\u{1}').collect();
             let fits =
-                fields.len() == seen.len() && fields.iter().zip(&seen).all(|(field, seen)| field.text.may_be(seen));
+                fields.len() == seen.len() && fields.iter().zip(&seen).all(|(field, seen)| field.text.may_equal(seen));
             assert!(fits, "{script} {values:?}\n  gives {fields:?}\n  but is {seen:?}");
         }
         is_known.then_some(fields.is_some())

@@ -2,9 +2,9 @@ use std::fs::{File, metadata, symlink_metadata};
 
 use proptest::prelude::*;
 
-use super::{Sample, draw, reals, run_shells, sample, texts};
+use super::{TextSample, arbitrary_sample, check_random_samples, partial_texts, real_values, run_in_real_shells};
 use crate::shell::dialect::Dialect;
-use crate::shell::tools::test::{FileTests, Truth, evaluate_test};
+use crate::shell::tools::test::{ConditionResult, FileTests, evaluate_test};
 
 /// Answers the file operators of `test` from this machine's real file system.
 pub(super) struct RealFiles;
@@ -19,7 +19,7 @@ impl FileTests for RealFiles {
     fn is_folder(&self, path: &str) -> Option<bool> {
         Some(metadata(path).is_ok_and(|file| file.is_dir()))
     }
-    fn is_filled(&self, path: &str) -> Option<bool> {
+    fn is_non_empty_file(&self, path: &str) -> Option<bool> {
         Some(metadata(path).is_ok_and(|file| file.len() > 0))
     }
     fn is_readable(&self, path: &str) -> Option<bool> {
@@ -31,7 +31,7 @@ impl FileTests for RealFiles {
     fn is_executable(&self, _: &str) -> Option<bool> {
         None
     }
-    fn is_link(&self, path: &str) -> Option<bool> {
+    fn is_symlink(&self, path: &str) -> Option<bool> {
         Some(symlink_metadata(path).is_ok_and(|file| file.is_symlink()))
     }
 }
@@ -90,37 +90,37 @@ const WORDS: &[&str] = &[
     "-ff",
 ];
 
-fn compare_with_shells(name: &str, words: &[Sample], dialect: Dialect) -> Option<bool> {
-    let truth = evaluate_test(name, &texts(words), dialect, &RealFiles);
+fn compare_with_shells(name: &str, words: &[TextSample], dialect: Dialect) -> Option<bool> {
+    let truth = evaluate_test(name, &partial_texts(words), dialect, &RealFiles);
     let expected = match truth {
-        Truth::True => Some(0),
-        Truth::False => Some(1),
-        Truth::Error => Some(2),
-        Truth::Unknown => None,
+        ConditionResult::True => Some(0),
+        ConditionResult::False => Some(1),
+        ConditionResult::Error => Some(2),
+        ConditionResult::Unknown => None,
     };
-    for real in run_shells(dialect, &format!("{name} \"$@\""), &reals(words)) {
+    for real in run_in_real_shells(dialect, &format!("{name} \"$@\""), &real_values(words)) {
         assert!(expected.is_none() || expected == real.status, "{words:?} gives {truth:?} but is {real:?}");
     }
-    words.iter().all(Sample::is_known).then_some(truth != Truth::Unknown)
+    words.iter().all(TextSample::is_known).then_some(truth != ConditionResult::Unknown)
 }
 
-fn arbitrary_words(max_words: usize) -> impl Strategy<Value = Vec<Sample>> {
-    prop::collection::vec(sample(WORDS, 1), 0..=max_words)
+fn arbitrary_words(max_words: usize) -> impl Strategy<Value = Vec<TextSample>> {
+    prop::collection::vec(arbitrary_sample(WORDS, 1), 0..=max_words)
 }
 
 /// Generates the arguments of a valid unary or binary `test`, which may be negated.
-fn arbitrary_comparison() -> impl Strategy<Value = Vec<Sample>> {
-    let operand = || sample(&["a", "b", "ab", "5", "6", "", "/etc"], 2);
-    let binary =
-        prop::sample::select(&["=", "!=", "-eq", "-ne", "-lt", "-gt", "-le", "-ge"][..]).prop_map(Sample::known);
-    let unary = prop::sample::select(&["-z", "-n", "-f", "-d", "-e", "-s", "-h"][..]).prop_map(Sample::known);
+fn arbitrary_comparison() -> impl Strategy<Value = Vec<TextSample>> {
+    let operand = || arbitrary_sample(&["a", "b", "ab", "5", "6", "", "/etc"], 2);
+    let binary = prop::sample::select(&["=", "!=", "-eq", "-ne", "-lt", "-gt", "-le", "-ge"][..])
+        .prop_map(TextSample::from_known);
+    let unary = prop::sample::select(&["-z", "-n", "-f", "-d", "-e", "-s", "-h"][..]).prop_map(TextSample::from_known);
     let plain = prop_oneof![
         (operand(), binary, operand()).prop_map(|(lhs, operator, rhs)| vec![lhs, operator, rhs]),
         (unary, operand()).prop_map(|(operator, word)| vec![operator, word]),
     ];
     (any::<bool>(), plain).prop_map(|(is_negated, mut words)| {
         if is_negated {
-            words.insert(0, Sample::known("!"));
+            words.insert(0, TextSample::from_known("!"));
         }
         words
     })
@@ -129,22 +129,22 @@ fn arbitrary_comparison() -> impl Strategy<Value = Vec<Sample>> {
 #[test]
 fn test_agrees_with_the_shells_on_any_words() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        draw(arbitrary_words(3), 70, |words| compare_with_shells("test", &words, dialect));
-        draw(arbitrary_words(6), 30, |words| compare_with_shells("test", &words, dialect));
+        check_random_samples(arbitrary_words(3), 70, |words| compare_with_shells("test", &words, dialect));
+        check_random_samples(arbitrary_words(6), 30, |words| compare_with_shells("test", &words, dialect));
     }
 }
 
 #[test]
 fn brackets_must_be_closed() {
-    draw(arbitrary_words(3), 40, |words| compare_with_shells("[", &words, Dialect::Posix));
+    check_random_samples(arbitrary_words(3), 40, |words| compare_with_shells("[", &words, Dialect::Posix));
 }
 
 #[test]
 fn test_agrees_with_the_shells_on_comparisons() {
-    draw(arbitrary_comparison(), 97, |words| compare_with_shells("test", &words, Dialect::Posix));
-    let connector = prop::sample::select(&["-a", "-o"][..]).prop_map(Sample::known);
+    check_random_samples(arbitrary_comparison(), 97, |words| compare_with_shells("test", &words, Dialect::Posix));
+    let connector = prop::sample::select(&["-a", "-o"][..]).prop_map(TextSample::from_known);
     let more = prop::collection::vec((connector, arbitrary_comparison()), 1..3);
-    draw((arbitrary_comparison(), more), 25, |(mut words, more)| {
+    check_random_samples((arbitrary_comparison(), more), 25, |(mut words, more)| {
         for (connector, comparison) in more {
             words.push(connector);
             words.extend(comparison);

@@ -1,29 +1,29 @@
 //! Parses bracket expressions in shell patterns, such as `[a-z]`.
 
 use crate::shell::dialect::Dialect;
-use crate::shell::text::Shape;
+use crate::shell::text::TextShape;
 
 /// A character of a shell pattern before parsing, or a run of unknown characters.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Letter {
+pub(super) enum PatternChar {
     /// An unquoted character, which may be special, such as `*`.
     Bare(char),
     /// A quoted character, which matches only itself.
     Quoted(char),
-    Unseen(Shape),
+    Unknown(TextShape),
 }
 
 /// A bracket expression, such as `[a-z]` or `[!0-9]`: a set of characters or its complement.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Class {
+pub(super) struct BracketExpression {
     is_negated: bool,
     /// The first and last character of each range.
     ranges: Vec<(char, char)>,
 }
 
-impl Class {
+impl BracketExpression {
     /// Returns true if the bracket expression matches `letter`.
-    pub(super) fn holds(&self, letter: char) -> bool {
+    pub(super) fn contains(&self, letter: char) -> bool {
         self.ranges.iter().any(|(first, last)| (*first..=*last).contains(&letter)) != self.is_negated
     }
 }
@@ -32,7 +32,7 @@ impl Class {
 type Ranges = &'static [(char, char)];
 
 /// Returns the ASCII ranges of a POSIX character class, such as `alpha`, in the C locale.
-pub(crate) fn named_ranges(class_name: &str) -> Option<Ranges> {
+pub(crate) fn posix_class_ranges(class_name: &str) -> Option<Ranges> {
     Some(match class_name {
         "alpha" => &[('a', 'z'), ('A', 'Z')],
         "digit" => &[('0', '9')],
@@ -52,24 +52,29 @@ pub(crate) fn named_ranges(class_name: &str) -> Option<Ranges> {
 
 /// Parses a bracket expression from the characters after `[`, and returns it with the characters after `]`; `None` if
 /// the shells may disagree on it.
-pub(super) fn read(letters: &[Letter], dialect: Dialect) -> Option<(Class, &[Letter])> {
+pub(super) fn parse_bracket_expression(
+    letters: &[PatternChar],
+    dialect: Dialect,
+) -> Option<(BracketExpression, &[PatternChar])> {
     let (is_negated, mut letters) = match letters {
-        [Letter::Bare('!'), rest @ ..] => (true, rest),
-        [Letter::Bare('^'), rest @ ..] if dialect == Dialect::Bash => (true, rest),
-        [Letter::Bare('^'), ..] => return None,
+        [PatternChar::Bare('!'), rest @ ..] => (true, rest),
+        [PatternChar::Bare('^'), rest @ ..] if dialect == Dialect::Bash => (true, rest),
+        [PatternChar::Bare('^'), ..] => return None,
         _ => (false, letters),
     };
     let mut ranges = Vec::new();
     loop {
         match letters {
-            [Letter::Bare(']'), rest @ ..] if !ranges.is_empty() => return Some((Class { is_negated, ranges }, rest)),
-            [Letter::Bare('['), Letter::Bare(':'), rest @ ..] => {
-                let (named, after) = read_name(rest)?;
+            [PatternChar::Bare(']'), rest @ ..] if !ranges.is_empty() => {
+                return Some((BracketExpression { is_negated, ranges }, rest));
+            }
+            [PatternChar::Bare('['), PatternChar::Bare(':'), rest @ ..] => {
+                let (named, after) = parse_posix_class(rest)?;
                 ranges.extend_from_slice(named);
                 letters = after;
             }
             _ => {
-                let (range, after) = read_range(letters, ranges.is_empty())?;
+                let (range, after) = parse_char_or_range(letters, ranges.is_empty())?;
                 ranges.push(range);
                 letters = after;
             }
@@ -78,24 +83,24 @@ pub(super) fn read(letters: &[Letter], dialect: Dialect) -> Option<(Class, &[Let
 }
 
 /// Parses the rest of a character class after `[:`, such as `alpha:]`.
-fn read_name(mut letters: &[Letter]) -> Option<(Ranges, &[Letter])> {
+fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(Ranges, &[PatternChar])> {
     let mut name = String::new();
-    while let [Letter::Bare(letter @ 'a'..='z'), rest @ ..] = letters {
+    while let [PatternChar::Bare(letter @ 'a'..='z'), rest @ ..] = letters {
         name.push(*letter);
         letters = rest;
     }
-    let [Letter::Bare(':'), Letter::Bare(']'), rest @ ..] = letters else { return None };
-    Some((named_ranges(&name)?, rest))
+    let [PatternChar::Bare(':'), PatternChar::Bare(']'), rest @ ..] = letters else { return None };
+    Some((posix_class_ranges(&name)?, rest))
 }
 
 /// Parses a single character or a range, such as `a-z`, in a bracket expression.
-fn read_range(letters: &[Letter], is_first: bool) -> Option<((char, char), &[Letter])> {
+fn parse_char_or_range(letters: &[PatternChar], is_first: bool) -> Option<((char, char), &[PatternChar])> {
     let (first, rest) = letters.split_first()?;
-    let first = read_member(*first, is_first)?;
+    let first = as_literal_set_member(*first, is_first)?;
     match rest {
-        [Letter::Bare('-'), Letter::Bare(']'), ..] => Some(((first, first), rest)),
-        [Letter::Bare('-'), last, after @ ..] => {
-            let last = read_member(*last, false)?;
+        [PatternChar::Bare('-'), PatternChar::Bare(']'), ..] => Some(((first, first), rest)),
+        [PatternChar::Bare('-'), last, after @ ..] => {
+            let last = as_literal_set_member(*last, false)?;
             (first <= last && first != '-').then_some(((first, last), after))
         }
         _ => Some(((first, first), rest)),
@@ -104,8 +109,8 @@ fn read_range(letters: &[Letter], is_first: bool) -> Option<((char, char), &[Let
 
 /// Returns `letter` as a member of a bracket expression; `None` if it is unknown, is not ASCII, or may be special in
 /// this position.
-fn read_member(letter: Letter, is_first: bool) -> Option<char> {
-    let (Letter::Bare(letter) | Letter::Quoted(letter)) = letter else { return None };
+fn as_literal_set_member(letter: PatternChar, is_first: bool) -> Option<char> {
+    let (PatternChar::Bare(letter) | PatternChar::Quoted(letter)) = letter else { return None };
     let is_plain = match letter {
         ']' => false,
         '-' => true,

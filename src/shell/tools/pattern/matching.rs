@@ -1,14 +1,14 @@
 //! Matches a shell pattern against a partly unknown text.
 
-use super::items::{Item, Pattern};
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::symbols::{Symbol, symbols_of};
+use super::items::{Pattern, PatternItem};
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::symbols::{Symbol, split_into_symbols};
 
 /// The maximum cost of one match: the number of pattern items times the number of characters.
 const MAX_STEPS: usize = 1 << 18;
 
 /// The work charged to the budget for comparing one pattern item with one character, under both `Must` and `May`.
-const WORK_OF_ITEM: usize = 8;
+const WORK_PER_ITEM_AND_CHAR: usize = 8;
 
 /// The kind of match to look for if the text or the pattern has unknown pieces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,86 +21,87 @@ pub(super) enum Certainty {
 
 impl Pattern {
     /// Returns true if the pattern matches all of `text`; `None` if that depends on an unknown piece.
-    pub(crate) fn matches(&self, text: &Text) -> Option<bool> {
-        let symbols = symbols_of(text);
-        if !self.can_read(&symbols) {
+    pub(crate) fn matches(&self, text: &PartialText) -> Option<bool> {
+        let symbols = split_into_symbols(text);
+        if !self.can_evaluate_match(&symbols) {
             return None;
         }
-        if self.accepts(&symbols, Certainty::Must) {
+        if self.matches_with_certainty(&symbols, Certainty::Must) {
             return Some(true);
         }
-        if self.accepts(&symbols, Certainty::May) { None } else { Some(false) }
+        if self.matches_with_certainty(&symbols, Certainty::May) { None } else { Some(false) }
     }
 
     /// Returns the work to charge to the budget for matching `text`, in units of one scanned byte.
-    pub(crate) fn work_on(&self, text: &Text) -> usize {
-        WORK_OF_ITEM * (self.items.len() + 1) * (text.size() + 1)
+    pub(crate) fn estimate_match_work(&self, text: &PartialText) -> usize {
+        WORK_PER_ITEM_AND_CHAR * (self.items.len() + 1) * (text.size_in_bytes() + 1)
     }
 
     /// Returns true if matching `symbols` stays within `MAX_STEPS` and does not depend on the locale, which decides
     /// what `?` and `[…]` match outside ASCII.
-    pub(super) fn can_read(&self, symbols: &[Symbol]) -> bool {
-        let matches_single_characters = self.items.iter().any(|item| matches!(item, Item::One | Item::Class(_)));
+    pub(super) fn can_evaluate_match(&self, symbols: &[Symbol]) -> bool {
+        let matches_single_characters =
+            self.items.iter().any(|item| matches!(item, PatternItem::AnyChar | PatternItem::Class(_)));
         let is_ascii = symbols.iter().all(|symbol| match symbol {
             Symbol::Char(letter) => letter.is_ascii(),
-            Symbol::Run(_) => true,
+            Symbol::UnknownText(_) => true,
         });
         (is_ascii || !matches_single_characters) && self.items.len().saturating_mul(symbols.len()) <= MAX_STEPS
     }
 
-    fn accepts(&self, symbols: &[Symbol], certainty: Certainty) -> bool {
-        let mut states = States::new(&self.items, certainty);
+    fn matches_with_certainty(&self, symbols: &[Symbol], certainty: Certainty) -> bool {
+        let mut states = MatchState::new(&self.items, certainty);
         for symbol in symbols {
-            states.step(symbol);
+            states.advance_by_symbol(symbol);
         }
-        states.is_accepted()
+        states.is_full_match()
     }
 }
 
 /// The state of a running pattern match: `matched[n]` is true if the first `n` items match the text read so far.
-pub(super) struct States<'p> {
-    items: &'p [Item],
+pub(super) struct MatchState<'p> {
+    items: &'p [PatternItem],
     certainty: Certainty,
     matched: Vec<bool>,
 }
 
-impl<'p> States<'p> {
-    pub(super) fn new(items: &'p [Item], certainty: Certainty) -> Self {
+impl<'p> MatchState<'p> {
+    pub(super) fn new(items: &'p [PatternItem], certainty: Certainty) -> Self {
         let mut matched = vec![false; items.len() + 1];
         if let Some(first) = matched.first_mut() {
             *first = true;
         }
         let mut states = Self { items, certainty, matched };
-        states.skip_empty();
+        states.skip_items_matching_empty();
         states
     }
 
     /// Returns true if the whole pattern matches the text read so far.
-    pub(super) fn is_accepted(&self) -> bool {
+    pub(super) fn is_full_match(&self) -> bool {
         self.matched.last().copied().unwrap_or_default()
     }
 
-    pub(super) fn step(&mut self, symbol: &Symbol) {
+    pub(super) fn advance_by_symbol(&mut self, symbol: &Symbol) {
         match (symbol, self.certainty) {
-            (Symbol::Char(letter), _) => self.take(|item| item.takes(*letter)),
-            (Symbol::Run(unknown), Certainty::May) => self.may_take_run(unknown.shape),
-            (Symbol::Run(unknown), Certainty::Must) => {
-                if unknown.shape == Shape::Word {
-                    self.take(|item| *item == Item::One);
+            (Symbol::Char(letter), _) => self.advance_by_char(|item| item.matches_char(*letter)),
+            (Symbol::UnknownText(unknown), Certainty::May) => self.advance_by_unknown_chars(unknown.shape),
+            (Symbol::UnknownText(unknown), Certainty::Must) => {
+                if unknown.shape == TextShape::Word {
+                    self.advance_by_char(|item| *item == PatternItem::AnyChar);
                 }
-                self.take(|_| false);
+                self.advance_by_char(|_| false);
             }
         }
     }
 
     /// Returns true if the pattern can no longer match, whatever text follows.
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn can_no_longer_match(&self) -> bool {
         !self.matched.contains(&true)
     }
 
     /// Advances the match by one character. `item_matches` returns true for the items that match the character; `*`
     /// matches any.
-    fn take(&mut self, item_matches: impl Fn(&Item) -> bool) {
+    fn advance_by_char(&mut self, item_matches: impl Fn(&PatternItem) -> bool) {
         // This is true if the previous state was matched before the current character.
         let mut was_previous_matched = false;
         let items = std::iter::once(None).chain(self.items.iter().map(Some));
@@ -109,33 +110,36 @@ impl<'p> States<'p> {
         {
             let moves = was_previous_matched
                 && previous_item.is_some_and(|previous_item| {
-                    !matches!(previous_item, Item::Many | Item::Unseen(_)) && item_matches(previous_item)
+                    !matches!(previous_item, PatternItem::AnyString | PatternItem::Unknown(_))
+                        && item_matches(previous_item)
                 });
             was_previous_matched = *state;
-            *state = moves || (*state && next_item.is_some_and(|item| stays_at(item, self.certainty, &item_matches)));
+            *state = moves
+                || (*state
+                    && next_item.is_some_and(|item| matches_and_can_repeat(item, self.certainty, &item_matches)));
         }
-        self.skip_empty();
+        self.skip_items_matching_empty();
     }
 
     /// Advances the match by any number of unknown characters of `shape`. Even a `Word` is treated as possibly empty,
     /// which only allows more matches.
-    fn may_take_run(&mut self, shape: Shape) {
+    fn advance_by_unknown_chars(&mut self, shape: TextShape) {
         let mut is_matched = false;
         for (state, item) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])) {
             *state |= is_matched;
-            is_matched = *state && item.is_some_and(|item| item.may_take(shape));
+            is_matched = *state && item.is_some_and(|item| item.may_match_char_of_shape(shape));
         }
     }
 
     /// Advances the match past the items that can match the empty string, such as `*`.
-    fn skip_empty(&mut self) {
+    fn skip_items_matching_empty(&mut self) {
         let mut is_matched = false;
         for (state, item) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])) {
             *state |= is_matched;
             is_matched = *state
                 && match item {
-                    Some(Item::Many) => true,
-                    Some(Item::Unseen(_)) => self.certainty == Certainty::May,
+                    Some(PatternItem::AnyString) => true,
+                    Some(PatternItem::Unknown(_)) => self.certainty == Certainty::May,
                     _ => false,
                 };
         }
@@ -143,33 +147,38 @@ impl<'p> States<'p> {
 }
 
 /// Returns true if `item` matches the current character and can match more characters after it, as `*` does.
-fn stays_at(item: &Item, certainty: Certainty, item_matches: impl Fn(&Item) -> bool) -> bool {
+fn matches_and_can_repeat(
+    item: &PatternItem,
+    certainty: Certainty,
+    item_matches: impl Fn(&PatternItem) -> bool,
+) -> bool {
     match item {
-        Item::Many => true,
-        Item::Unseen(_) => certainty == Certainty::May && item_matches(item),
+        PatternItem::AnyString => true,
+        PatternItem::Unknown(_) => certainty == Certainty::May && item_matches(item),
         _ => false,
     }
 }
 
-impl Item {
+impl PatternItem {
     /// Returns true if the pattern item matches `letter`.
-    fn takes(&self, letter: char) -> bool {
+    fn matches_char(&self, letter: char) -> bool {
         match self {
             Self::Char(literal) => *literal == letter,
-            Self::One | Self::Many => true,
-            Self::Class(class) => class.holds(letter),
-            Self::Unseen(shape) => shape.may_hold(letter),
+            Self::AnyChar | Self::AnyString => true,
+            Self::Class(class) => class.contains(letter),
+            Self::Unknown(shape) => shape.may_contain(letter),
         }
     }
 
     /// Returns true if the pattern item may match some character of a text of `shape`.
-    fn may_take(&self, shape: Shape) -> bool {
+    fn may_match_char_of_shape(&self, shape: TextShape) -> bool {
         match self {
-            Self::Char(literal) => shape.may_hold(*literal),
+            Self::Char(literal) => shape.may_contain(*literal),
             Self::Class(class) => {
-                shape != Shape::Word || (' '..='~').any(|letter| shape.may_hold(letter) && class.holds(letter))
+                shape != TextShape::Word
+                    || (' '..='~').any(|letter| shape.may_contain(letter) && class.contains(letter))
             }
-            Self::One | Self::Many | Self::Unseen(_) => true,
+            Self::AnyChar | Self::AnyString | Self::Unknown(_) => true,
         }
     }
 }
@@ -179,12 +188,12 @@ mod tests {
     use super::*;
     use crate::needs::Needs;
     use crate::shell::dialect::Dialect;
-    use crate::shell::text::Unknown;
-    use crate::shell::tools::pattern::Fragment;
+    use crate::shell::text::UnknownPiece;
+    use crate::shell::tools::pattern::ExpandedWordPart;
 
     #[track_caller]
     fn matches(pattern: &str, text: &str, expected: Option<bool>) {
-        let pattern = Pattern::new(&[Fragment::bare(pattern)], Dialect::Bash);
+        let pattern = Pattern::new(&[ExpandedWordPart::from_unquoted_literal(pattern)], Dialect::Bash);
         assert_eq!(pattern.matches(&text.into()), expected, "{pattern:?} {text:?}");
     }
 
@@ -208,16 +217,21 @@ mod tests {
 
     #[test]
     fn matches_quoted_characters_literally() {
-        let pattern = Pattern::new(&[Fragment::quoted("*"), Fragment::bare("?")], Dialect::Posix);
+        let pattern = Pattern::new(
+            &[ExpandedWordPart::from_quoted_text("*"), ExpandedWordPart::from_unquoted_literal("?")],
+            Dialect::Posix,
+        );
         assert_eq!(pattern.matches(&"*a".into()), Some(true));
         assert_eq!(pattern.matches(&"aa".into()), Some(false));
     }
 
     #[test]
     fn matches_texts_with_unknown_pieces() {
-        let mut text = Text::from("redis-");
-        text.push(&Unknown::new(Shape::Word, Needs::Budget).into());
-        let matches = |pattern: &str| Pattern::new(&[Fragment::bare(pattern)], Dialect::Posix).matches(&text);
+        let mut text = PartialText::from("redis-");
+        text.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
+        let matches = |pattern: &str| {
+            Pattern::new(&[ExpandedWordPart::from_unquoted_literal(pattern)], Dialect::Posix).matches(&text)
+        };
         assert_eq!(matches("redis-*"), Some(true));
         assert_eq!(matches("redis-?*"), Some(true));
         assert_eq!(matches("redis-??*"), None);
@@ -229,11 +243,23 @@ mod tests {
 
     #[test]
     fn matches_patterns_with_unknown_pieces() {
-        let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        let word = Pattern::new(&[Fragment::bare("a"), Fragment::expanded(unknown(Shape::Word))], Dialect::Posix);
+        let unknown = |shape| PartialText::from(UnknownPiece::new(shape, Needs::Budget));
+        let word = Pattern::new(
+            &[
+                ExpandedWordPart::from_unquoted_literal("a"),
+                ExpandedWordPart::from_unquoted_expansion(unknown(TextShape::Word)),
+            ],
+            Dialect::Posix,
+        );
         assert_eq!(word.matches(&"b".into()), Some(false));
         assert_eq!(word.matches(&"ab".into()), None);
-        let any = Pattern::new(&[Fragment::bare("a"), Fragment::expanded(unknown(Shape::Any))], Dialect::Posix);
+        let any = Pattern::new(
+            &[
+                ExpandedWordPart::from_unquoted_literal("a"),
+                ExpandedWordPart::from_unquoted_expansion(unknown(TextShape::Any)),
+            ],
+            Dialect::Posix,
+        );
         assert_eq!(any.matches(&"b".into()), None);
     }
 }

@@ -1,28 +1,30 @@
 //! The parameter expansions that remove or replace a match: `${x#p}`, `${x##p}`, `${x%p}`, `${x%%p}` and `${x/p/with}`.
 
-use super::items::{Item, Pattern};
-use super::matching::{Certainty, States};
+use super::items::{Pattern, PatternItem};
+use super::matching::{Certainty, MatchState};
 use crate::needs::Needs;
-use crate::shell::syntax::ReplacePlace;
-use crate::shell::text::{Piece, Shape, Text};
-use crate::shell::tools::symbols::{Symbol, symbols_of, text_of};
-use crate::shell::tools::unseen::{MAX_OUTPUT, bounded, needs_of, shape_of_part, unseen};
+use crate::shell::syntax::ReplaceScope;
+use crate::shell::text::{PartialText, TextPiece, TextShape};
+use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
+use crate::shell::tools::unseen::{
+    MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large, shape_of_any_substring,
+};
 
 /// The limit on the work of replacing all matches, counted as pattern items times characters read.
 const MAX_STEPS: usize = 1 << 17;
 
 /// The end of a text from which a match is removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum RemovalSide {
     /// The prefix is removed, as in `${x#p}`.
-    Start,
+    Prefix,
     /// The suffix is removed, as in `${x%p}`.
-    Finish,
+    Suffix,
 }
 
 /// The choice between removing the shortest match and removing the longest match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Length {
+pub(crate) enum MatchLength {
     /// The shortest match is removed, as in `${x#p}` and `${x%p}`.
     Shortest,
     /// The longest match is removed, as in `${x##p}` and `${x%%p}`.
@@ -31,156 +33,195 @@ pub(crate) enum Length {
 
 /// The result of matching a pattern against the start of a text: the length of the match in symbols, no match, or
 /// unknown.
-enum Cut {
-    At(usize),
-    Nowhere,
+enum PrefixMatch {
+    Length(usize),
+    NoMatch,
     Unknown,
 }
 
 impl Pattern {
     /// Returns `text` without the prefix or suffix that this pattern matches.
-    pub(crate) fn remove(&self, text: &Text, end: End, length: Length) -> Text {
-        let mut symbols = symbols_of(text);
+    pub(crate) fn remove_prefix_or_suffix(
+        &self,
+        text: &PartialText,
+        end: RemovalSide,
+        length: MatchLength,
+    ) -> PartialText {
+        let mut symbols = split_into_symbols(text);
         let mut items = self.items.clone();
-        if end == End::Finish {
+        if end == RemovalSide::Suffix {
             symbols.reverse();
             items.reverse();
         }
-        let cut = if self.can_read(&symbols) { find_cut(&items, &symbols, length) } else { Cut::Unknown };
+        let cut = if self.can_evaluate_match(&symbols) {
+            match_prefix(&items, &symbols, length)
+        } else {
+            PrefixMatch::Unknown
+        };
         match cut {
-            Cut::Nowhere => text.clone(),
-            Cut::Unknown => unseen(shape_of_part(text), &needs_of([text], &Needs::answer("what a pattern matches"))),
-            Cut::At(count) => match end {
-                End::Start => text_of(symbols.iter().skip(count)),
-                End::Finish => text_of(symbols.iter().skip(count).rev()),
+            PrefixMatch::NoMatch => text.clone(),
+            PrefixMatch::Unknown => make_unknown_text(
+                shape_of_any_substring(text),
+                &find_first_missing_input([text], &Needs::answer("what a pattern matches")),
+            ),
+            PrefixMatch::Length(count) => match end {
+                RemovalSide::Prefix => join_symbols(symbols.iter().skip(count)),
+                RemovalSide::Suffix => join_symbols(symbols.iter().skip(count).rev()),
             },
         }
     }
 
     /// Returns `text` with the matches of this pattern replaced, like `${x/p/with}` in bash. `replacement` is already
     /// expanded.
-    pub(crate) fn replace(&self, text: &Text, place: ReplacePlace, replacement: &Text) -> Text {
-        let needs = needs_of([text, replacement], &Needs::answer("what a pattern matches"));
-        let replaced = match (text.known(), self.literal()) {
+    pub(crate) fn replace_matches(
+        &self,
+        text: &PartialText,
+        place: ReplaceScope,
+        replacement: &PartialText,
+    ) -> PartialText {
+        let needs = find_first_missing_input([text, replacement], &Needs::answer("what a pattern matches"));
+        let replaced = match (text.as_known_str(), self.to_literal_string()) {
             // Since bash 5.2, an `&` in the replacement stands for the matched text.
-            _ if replacement.may_hold('&') || replacement.may_hold('\\') => None,
+            _ if replacement.may_contain('&') || replacement.may_contain('\\') => None,
             (_, Some(literal)) if literal.is_empty() => None,
             // Bound the total size of the result: the text may have hundreds of known pieces.
-            (None, _) if place == ReplacePlace::All && text.size().saturating_mul(replacement.size()) > MAX_OUTPUT => {
+            (None, _)
+                if place == ReplaceScope::All
+                    && text.size_in_bytes().saturating_mul(replacement.size_in_bytes()) > MAX_OUTPUT =>
+            {
                 None
             }
-            (Some(_), Some(literal)) => Some(replace_in_pieces(&literal, text, place, replacement)),
-            (Some(known), _) => self.replace_in(known, place, replacement),
-            (_, Some(literal)) if self.is_apart_from(text, place) => {
-                Some(replace_in_pieces(&literal, text, place, replacement))
+            (Some(_), Some(literal)) => Some(replace_literal_in_known_pieces(&literal, text, place, replacement)),
+            (Some(known), _) => self.replace_in_known_text(known, place, replacement),
+            (_, Some(literal)) if self.can_match_only_known_pieces(text, place) => {
+                Some(replace_literal_in_known_pieces(&literal, text, place, replacement))
             }
             _ => None,
         };
-        let inserted = if replacement.shape().may_break() { Shape::Any } else { shape_of_part(replacement) };
-        let shape = shape_of_part(text).max(inserted);
-        replaced.map_or_else(|| unseen(shape, &needs), |replaced| bounded(replaced, &needs))
+        let inserted = if replacement.overall_shape().may_contain_line_break() {
+            TextShape::Any
+        } else {
+            shape_of_any_substring(replacement)
+        };
+        let shape = shape_of_any_substring(text).max(inserted);
+        replaced.map_or_else(
+            || make_unknown_text(shape, &needs),
+            |replaced| replace_with_unknown_if_too_large(replaced, &needs),
+        )
     }
 
     /// Returns true if the pattern is a literal that can only match inside the known pieces of `text`. No unknown piece
     /// may contain a character of the pattern, and no possibly empty unknown piece may lie inside or at the start of a
     /// match.
-    fn is_apart_from(&self, text: &Text, place: ReplacePlace) -> bool {
+    fn can_match_only_known_pieces(&self, text: &PartialText, place: ReplaceScope) -> bool {
         text.pieces().iter().all(|piece| match piece {
-            Piece::Unknown(unknown) => self.is_apart_from_shape(unknown.shape, place),
-            Piece::Known(_) => true,
+            TextPiece::Unknown(unknown) => self.cannot_match_unknown_text(unknown.shape, place),
+            TextPiece::Known(_) => true,
         })
     }
 
-    fn is_apart_from_shape(&self, shape: Shape, place: ReplacePlace) -> bool {
-        let is_outside =
-            self.items.iter().all(|item| matches!(item, Item::Char(character) if !shape.may_hold(*character)));
-        let is_allowed_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
-        is_outside && (shape == Shape::Word || is_allowed_there)
+    fn cannot_match_unknown_text(&self, shape: TextShape, place: ReplaceScope) -> bool {
+        let is_outside = self
+            .items
+            .iter()
+            .all(|item| matches!(item, PatternItem::Char(character) if !shape.may_contain(*character)));
+        let is_allowed_there = matches!(place, ReplaceScope::First | ReplaceScope::All) && self.items.len() == 1;
+        is_outside && (shape == TextShape::Word || is_allowed_there)
     }
 
-    fn replace_in(&self, text: &str, place: ReplacePlace, replacement: &Text) -> Option<Text> {
-        let symbols = symbols_of(&text.into());
-        if !self.is_known() || !self.can_read(&symbols) {
+    fn replace_in_known_text(&self, text: &str, place: ReplaceScope, replacement: &PartialText) -> Option<PartialText> {
+        let symbols = split_into_symbols(&text.into());
+        if !self.is_fully_known() || !self.can_evaluate_match(&symbols) {
             return None;
         }
         match place {
-            ReplacePlace::Start | ReplacePlace::End => {
-                let end = if place == ReplacePlace::Start { End::Start } else { End::Finish };
-                let unmatched = self.remove(&text.into(), end, Length::Longest);
-                if unmatched.known()?.len() == text.len() {
+            ReplaceScope::Start | ReplaceScope::End => {
+                let end = if place == ReplaceScope::Start { RemovalSide::Prefix } else { RemovalSide::Suffix };
+                let unmatched = self.remove_prefix_or_suffix(&text.into(), end, MatchLength::Longest);
+                if unmatched.as_known_str()?.len() == text.len() {
                     // The pattern may have matched the empty string, and shells disagree about the result in that case.
-                    return (self.matches(&Text::default()) == Some(false)).then(|| text.into());
+                    return (self.matches(&PartialText::default()) == Some(false)).then(|| text.into());
                 }
                 let (first, second) =
-                    if place == ReplacePlace::Start { (replacement, &unmatched) } else { (&unmatched, replacement) };
+                    if place == ReplaceScope::Start { (replacement, &unmatched) } else { (&unmatched, replacement) };
                 let mut replaced = first.clone();
-                replaced.push(second);
+                replaced.push_text(second);
                 Some(replaced)
             }
-            ReplacePlace::First | ReplacePlace::All => self.replace_inside(&symbols, place, replacement),
+            ReplaceScope::First | ReplaceScope::All => self.replace_unanchored_matches(&symbols, place, replacement),
         }
     }
 
-    fn replace_inside(&self, symbols: &[Symbol], place: ReplacePlace, replacement: &Text) -> Option<Text> {
-        if self.matches(&Text::default()) != Some(false) {
+    fn replace_unanchored_matches(
+        &self,
+        symbols: &[Symbol],
+        place: ReplaceScope,
+        replacement: &PartialText,
+    ) -> Option<PartialText> {
+        if self.matches(&PartialText::default()) != Some(false) {
             return None;
         }
         let (mut steps, mut size) = (0, 0);
-        let mut replaced = Text::default();
+        let mut replaced = PartialText::default();
         let mut rest = symbols;
         while let Some((first, after)) = rest.split_first() {
-            let (cut, symbols_read) = cut_counted(&self.items, rest, Length::Longest);
+            let (cut, symbols_read) = match_prefix_and_count_symbols_read(&self.items, rest, MatchLength::Longest);
             steps += (symbols_read + 1) * self.items.len();
             if steps > MAX_STEPS {
                 return None;
             }
             match cut {
-                Cut::Unknown => return None,
-                Cut::Nowhere => {
-                    replaced.push(&text_of([first]));
+                PrefixMatch::Unknown => return None,
+                PrefixMatch::NoMatch => {
+                    replaced.push_text(&join_symbols([first]));
                     rest = after;
                 }
-                Cut::At(count) => {
-                    size += replacement.size();
+                PrefixMatch::Length(count) => {
+                    size += replacement.size_in_bytes();
                     if size > MAX_OUTPUT {
                         return None;
                     }
-                    replaced.push(replacement);
+                    replaced.push_text(replacement);
                     rest = rest.get(count..)?;
-                    if place == ReplacePlace::First {
+                    if place == ReplaceScope::First {
                         break;
                     }
                 }
             }
         }
-        replaced.push(&text_of(rest));
+        replaced.push_text(&join_symbols(rest));
         Some(replaced)
     }
 }
 
 /// Replaces `literal` in the known pieces of `text`. The caller ensures that no unknown piece can contain its
 /// characters.
-fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, replacement: &Text) -> Text {
-    let mut replaced = Text::default();
+fn replace_literal_in_known_pieces(
+    literal: &str,
+    text: &PartialText,
+    place: ReplaceScope,
+    replacement: &PartialText,
+) -> PartialText {
+    let mut replaced = PartialText::default();
     let mut is_done = false;
     for (index, piece) in text.pieces().iter().enumerate() {
-        let Piece::Known(known) = piece else {
+        let TextPiece::Known(known) = piece else {
             replaced.push_piece(piece);
             continue;
         };
         let mut rest = known.as_str();
-        while let Some((before, after)) = split_at_match(rest, literal, place) {
+        while let Some((before, after)) = split_around_literal(rest, literal, place) {
             let is_outermost = match place {
-                ReplacePlace::Start => index == 0,
-                ReplacePlace::End => index + 1 == text.pieces().len(),
-                ReplacePlace::First | ReplacePlace::All => true,
+                ReplaceScope::Start => index == 0,
+                ReplaceScope::End => index + 1 == text.pieces().len(),
+                ReplaceScope::First | ReplaceScope::All => true,
             };
             if is_done || !is_outermost {
                 break;
             }
-            is_done = place != ReplacePlace::All;
+            is_done = place != ReplaceScope::All;
             replaced.push_str(before);
-            replaced.push(replacement);
+            replaced.push_text(replacement);
             rest = after;
         }
         replaced.push_str(rest);
@@ -188,63 +229,74 @@ fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, replacemen
     replaced
 }
 
-fn split_at_match<'t>(text: &'t str, literal: &str, place: ReplacePlace) -> Option<(&'t str, &'t str)> {
+fn split_around_literal<'t>(text: &'t str, literal: &str, place: ReplaceScope) -> Option<(&'t str, &'t str)> {
     match place {
-        ReplacePlace::First | ReplacePlace::All => text.split_once(literal),
-        ReplacePlace::Start => text.strip_prefix(literal).map(|rest| ("", rest)),
-        ReplacePlace::End => text.strip_suffix(literal).map(|rest| (rest, "")),
+        ReplaceScope::First | ReplaceScope::All => text.split_once(literal),
+        ReplaceScope::Start => text.strip_prefix(literal).map(|rest| ("", rest)),
+        ReplaceScope::End => text.strip_suffix(literal).map(|rest| (rest, "")),
     }
 }
 
 /// Matches a pattern against the start of `symbols`, and returns the length of the match.
-fn find_cut(items: &[Item], symbols: &[Symbol], length: Length) -> Cut {
-    cut_counted(items, symbols, length).0
+fn match_prefix(items: &[PatternItem], symbols: &[Symbol], length: MatchLength) -> PrefixMatch {
+    match_prefix_and_count_symbols_read(items, symbols, length).0
 }
 
 /// Matches a pattern against the start of `symbols`. Returns the length of the match and the number of symbols read.
-fn cut_counted(items: &[Item], symbols: &[Symbol], length: Length) -> (Cut, usize) {
-    let mut must = States::new(items, Certainty::Must);
-    let mut may = States::new(items, Certainty::May);
-    let mut prefix_match = if may.is_accepted() { decide_cut(&must, 0) } else { Cut::Nowhere };
+fn match_prefix_and_count_symbols_read(
+    items: &[PatternItem],
+    symbols: &[Symbol],
+    length: MatchLength,
+) -> (PrefixMatch, usize) {
+    let mut must = MatchState::new(items, Certainty::Must);
+    let mut may = MatchState::new(items, Certainty::May);
+    let mut prefix_match =
+        if may.is_full_match() { to_prefix_match_if_certain(&must, 0) } else { PrefixMatch::NoMatch };
     for (index, symbol) in symbols.iter().enumerate() {
-        if may.is_over() || (length == Length::Shortest && !matches!(prefix_match, Cut::Nowhere)) {
+        if may.can_no_longer_match()
+            || (length == MatchLength::Shortest && !matches!(prefix_match, PrefixMatch::NoMatch))
+        {
             return (prefix_match, index);
         }
-        must.step(symbol);
-        may.step(symbol);
-        if !may.is_accepted() {
+        must.advance_by_symbol(symbol);
+        may.advance_by_symbol(symbol);
+        if !may.is_full_match() {
             continue;
         }
         // The shortest match may end in the middle of the unknown text, so its length is unknown.
-        let is_inside = length == Length::Shortest && matches!(symbol, Symbol::Run(_));
-        prefix_match = if is_inside { Cut::Unknown } else { decide_cut(&must, index + 1) };
+        let is_inside = length == MatchLength::Shortest && matches!(symbol, Symbol::UnknownText(_));
+        prefix_match = if is_inside { PrefixMatch::Unknown } else { to_prefix_match_if_certain(&must, index + 1) };
     }
     (prefix_match, symbols.len())
 }
 
 /// Returns a match of length `symbol_count` if the pattern certainly matches here, and otherwise an unknown result.
-fn decide_cut(certain_states: &States, symbol_count: usize) -> Cut {
-    if certain_states.is_accepted() { Cut::At(symbol_count) } else { Cut::Unknown }
+fn to_prefix_match_if_certain(certain_states: &MatchState, symbol_count: usize) -> PrefixMatch {
+    if certain_states.is_full_match() { PrefixMatch::Length(symbol_count) } else { PrefixMatch::Unknown }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::shell::dialect::Dialect;
-    use crate::shell::text::Unknown;
-    use crate::shell::tools::pattern::Fragment;
+    use crate::shell::text::UnknownPiece;
+    use crate::shell::tools::pattern::ExpandedWordPart;
 
     fn pattern(pattern: &str) -> Pattern {
-        Pattern::new(&[Fragment::bare(pattern)], Dialect::Bash)
+        Pattern::new(&[ExpandedWordPart::from_unquoted_literal(pattern)], Dialect::Bash)
     }
 
     #[track_caller]
     fn assert_removes(text: &str, operation: &str, expected: &str) {
         let operator = operation.chars().next().unwrap();
         let glob = operation.trim_start_matches(operator);
-        let length = if operation.len() - glob.len() == 2 { Length::Longest } else { Length::Shortest };
-        let end = if operator == '#' { End::Start } else { End::Finish };
-        assert_eq!(pattern(glob).remove(&text.into(), end, length), expected.into(), "{text} {operation}");
+        let length = if operation.len() - glob.len() == 2 { MatchLength::Longest } else { MatchLength::Shortest };
+        let end = if operator == '#' { RemovalSide::Prefix } else { RemovalSide::Suffix };
+        assert_eq!(
+            pattern(glob).remove_prefix_or_suffix(&text.into(), end, length),
+            expected.into(),
+            "{text} {operation}"
+        );
     }
 
     #[test]
@@ -263,24 +315,38 @@ mod tests {
     #[test]
     fn removes_beside_unknown_pieces() {
         let word = |start: &str| {
-            let mut text = Text::from(start);
-            text.push(&Unknown::new(Shape::Word, Needs::Budget).into());
+            let mut text = PartialText::from(start);
+            text.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
             text
         };
-        assert_eq!(pattern("redis-").remove(&word("redis-"), End::Start, Length::Shortest), word(""));
-        assert_eq!(pattern(":*").remove(&word("host:"), End::Finish, Length::Longest), "host".into());
-        assert!(pattern("*-").remove(&word("redis-"), End::Start, Length::Longest).known().is_none());
-        assert_eq!(pattern("sentinel-").remove(&word("redis-"), End::Start, Length::Shortest), word("redis-"));
+        assert_eq!(
+            pattern("redis-").remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Shortest),
+            word("")
+        );
+        assert_eq!(
+            pattern(":*").remove_prefix_or_suffix(&word("host:"), RemovalSide::Suffix, MatchLength::Longest),
+            "host".into()
+        );
+        assert!(
+            pattern("*-")
+                .remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Longest)
+                .as_known_str()
+                .is_none()
+        );
+        assert_eq!(
+            pattern("sentinel-").remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Shortest),
+            word("redis-")
+        );
     }
 
     #[test]
     fn replaces_matches() {
-        let replace = |text: &str, glob: &str, place| pattern(glob).replace(&text.into(), place, &"+".into());
-        assert_eq!(replace("a b c", " ", ReplacePlace::All), "a+b+c".into());
-        assert_eq!(replace("a b c", " ", ReplacePlace::First), "a+b c".into());
-        assert_eq!(replace("a b c", "[bc]", ReplacePlace::All), "a + +".into());
-        assert_eq!(replace("a b c", "a*", ReplacePlace::Start), "+".into());
-        assert_eq!(replace("a b c", "c", ReplacePlace::End), "a b +".into());
-        assert_eq!(replace("aaa", "b", ReplacePlace::All), "aaa".into());
+        let replace = |text: &str, glob: &str, place| pattern(glob).replace_matches(&text.into(), place, &"+".into());
+        assert_eq!(replace("a b c", " ", ReplaceScope::All), "a+b+c".into());
+        assert_eq!(replace("a b c", " ", ReplaceScope::First), "a+b c".into());
+        assert_eq!(replace("a b c", "[bc]", ReplaceScope::All), "a + +".into());
+        assert_eq!(replace("a b c", "a*", ReplaceScope::Start), "+".into());
+        assert_eq!(replace("a b c", "c", ReplaceScope::End), "a b +".into());
+        assert_eq!(replace("aaa", "b", ReplaceScope::All), "aaa".into());
     }
 }

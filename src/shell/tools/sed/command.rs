@@ -1,31 +1,31 @@
 //! The commands of `sed`, and the addresses that select their lines.
 
 use super::substitute::Substitution;
-use crate::shell::text::Text;
+use crate::shell::text::PartialText;
 use crate::shell::tools::regex::Regex;
 
 /// One command of a `sed` script, with its addresses.
 #[derive(Debug, Clone)]
-pub(super) struct Command {
-    pub(super) lines: Lines,
+pub(super) struct SedCommand {
+    pub(super) lines: SedLineSelector,
     /// True if the addresses are negated with `!`.
     is_negated: bool,
-    pub(super) function: Function,
+    pub(super) function: SedFunction,
     /// The index of this command in the script, which is also the index of its [`RangeState`].
-    number: usize,
+    index: usize,
 }
 
 /// The lines to which a `sed` command applies.
 #[derive(Debug, Clone)]
-pub(super) enum Lines {
+pub(super) enum SedLineSelector {
     All,
-    At(Address),
+    At(SedAddress),
     /// The lines from the first address to the second address.
-    Range(Address, Address),
+    Range(SedAddress, SedAddress),
 }
 
 #[derive(Debug, Clone)]
-pub(super) enum Address {
+pub(super) enum SedAddress {
     Number(usize),
     /// The address `$`, which selects the last line.
     Last,
@@ -33,7 +33,7 @@ pub(super) enum Address {
 }
 
 #[derive(Debug, Clone)]
-pub(super) enum Function {
+pub(super) enum SedFunction {
     /// The command `s`.
     Substitute(Substitution),
     /// The command `d`.
@@ -43,13 +43,13 @@ pub(super) enum Function {
     /// The command `q`.
     Quit,
     /// The command `a`, with the text to append.
-    Append(Text),
+    Append(PartialText),
     /// The command `i`, with the text to insert.
-    Insert(Text),
+    Insert(PartialText),
     /// The command `c`, with the text that replaces the line.
-    Change(Text),
+    Change(PartialText),
     /// A block of commands in `{ … }`.
-    Group(Vec<Command>),
+    Group(Vec<SedCommand>),
 }
 
 /// The progress of `sed` through the address range of a command, such as `2,5`.
@@ -59,139 +59,148 @@ pub(super) enum RangeState {
     Before,
     Inside,
     /// The range has ended for good, because a range that starts at a line number starts only once.
-    Over,
+    Finished,
 }
 
 /// The input line that `sed` is currently processing.
-pub(super) struct Current<'l> {
+pub(super) struct CurrentLine<'l> {
     pub(super) number: usize,
     /// True for the last line of the input; `None` if the text that follows may or may not be another line.
     pub(super) is_last: Option<bool>,
     /// The text of the line after the earlier commands have edited it.
-    pub(super) text: &'l Text,
+    pub(super) text: &'l PartialText,
 }
 
 /// The result of checking a command's addresses against a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Selected {
+pub(super) enum AddressMatch {
     Yes,
     No,
     Unknown,
     /// The result is unknown for this line and for all following lines.
-    Lost,
+    UnknownFromHereOn,
 }
 
-impl Command {
-    pub(super) fn new(lines: Lines, is_negated: bool, function: Function, number: usize) -> Self {
-        Self { lines, is_negated, function, number }
+impl SedCommand {
+    pub(super) fn new(lines: SedLineSelector, is_negated: bool, function: SedFunction, number: usize) -> Self {
+        Self { lines, is_negated, function, index: number }
     }
 
     /// Returns true if the command's effect on a line depends on other lines, as with line numbers, `$`, ranges and
     /// `q`.
-    pub(super) fn counts_lines(&self) -> bool {
+    pub(super) fn depends_on_other_lines(&self) -> bool {
         let depends_on_position = match &self.lines {
-            Lines::All | Lines::At(Address::Match(_)) => false,
-            Lines::At(_) | Lines::Range(..) => true,
+            SedLineSelector::All | SedLineSelector::At(SedAddress::Match(_)) => false,
+            SedLineSelector::At(_) | SedLineSelector::Range(..) => true,
         };
         depends_on_position
             || match &self.function {
-                Function::Quit => true,
-                Function::Group(commands) => commands.iter().any(Self::counts_lines),
+                SedFunction::Quit => true,
+                SedFunction::Group(commands) => commands.iter().any(Self::depends_on_other_lines),
                 _ => false,
             }
     }
 
     /// Returns true if the command may affect `text`, which may contain line breaks at unknown positions. The result is
     /// not valid for a command that depends on other lines.
-    pub(super) fn may_touch(&self, text: &Text) -> bool {
+    pub(super) fn may_affect_text(&self, text: &PartialText) -> bool {
         let may_select = match (&self.lines, self.is_negated) {
-            (Lines::At(Address::Match(regex)), false) => regex.may_match_within(text),
+            (SedLineSelector::At(SedAddress::Match(regex)), false) => regex.may_match_ignoring_anchors(text),
             _ => true,
         };
         may_select
             && match &self.function {
-                Function::Substitute(substitution) => substitution.may_touch(text),
-                Function::Group(commands) => commands.iter().any(|command| command.may_touch(text)),
+                SedFunction::Substitute(substitution) => substitution.may_match_text(text),
+                SedFunction::Group(commands) => commands.iter().any(|command| command.may_affect_text(text)),
                 _ => true,
             }
     }
 
     /// Checks if the command applies to the current line, and updates the state of the command's address range.
-    pub(super) fn selects(&self, line: &Current, range_states: &mut [RangeState]) -> Selected {
+    pub(super) fn match_addresses_against_line(
+        &self,
+        line: &CurrentLine,
+        range_states: &mut [RangeState],
+    ) -> AddressMatch {
         let selected = match &self.lines {
-            Lines::All => Selected::Yes,
-            Lines::At(address) => address.selects(line),
-            Lines::Range(first, last) => match range_states.get_mut(self.number) {
-                Some(state) => selects_range(first, last, state, line),
-                None => Selected::Lost,
+            SedLineSelector::All => AddressMatch::Yes,
+            SedLineSelector::At(address) => address.match_line(line),
+            SedLineSelector::Range(first, last) => match range_states.get_mut(self.index) {
+                Some(state) => match_address_range(first, last, state, line),
+                None => AddressMatch::UnknownFromHereOn,
             },
         };
         match selected {
-            Selected::Yes if self.is_negated => Selected::No,
-            Selected::No if self.is_negated => Selected::Yes,
+            AddressMatch::Yes if self.is_negated => AddressMatch::No,
+            AddressMatch::No if self.is_negated => AddressMatch::Yes,
             other => other,
         }
     }
 }
 
-impl Address {
-    fn selects(&self, line: &Current) -> Selected {
+impl SedAddress {
+    fn match_line(&self, line: &CurrentLine) -> AddressMatch {
         let is_match = match self {
             Self::Number(number) => Some(*number == line.number),
             Self::Last => line.is_last,
             Self::Match(regex) => regex.is_match(line.text),
         };
         match is_match {
-            Some(true) => Selected::Yes,
-            Some(false) => Selected::No,
-            None => Selected::Unknown,
+            Some(true) => AddressMatch::Yes,
+            Some(false) => AddressMatch::No,
+            None => AddressMatch::Unknown,
         }
     }
 }
 
-fn selects_range(first: &Address, last: &Address, state: &mut RangeState, line: &Current) -> Selected {
-    let begins_at_number = matches!(first, Address::Number(_));
+fn match_address_range(
+    first: &SedAddress,
+    last: &SedAddress,
+    state: &mut RangeState,
+    line: &CurrentLine,
+) -> AddressMatch {
+    let begins_at_number = matches!(first, SedAddress::Number(_));
     match *state {
-        RangeState::Over => Selected::No,
+        RangeState::Finished => AddressMatch::No,
         RangeState::Before => {
-            if let Address::Number(number) = first
+            if let SedAddress::Number(number) = first
                 && line.number > *number
             {
                 // GNU `sed` starts the range late if the range's first line was deleted before this command saw it.
-                return Selected::Lost;
+                return AddressMatch::UnknownFromHereOn;
             }
-            match first.selects(line) {
-                Selected::Yes => {
+            match first.match_line(line) {
+                AddressMatch::Yes => {
                     let is_single = match last {
-                        Address::Number(number) => *number <= line.number,
-                        Address::Last => match line.is_last {
+                        SedAddress::Number(number) => *number <= line.number,
+                        SedAddress::Last => match line.is_last {
                             Some(is_last) => is_last,
-                            None => return Selected::Lost,
+                            None => return AddressMatch::UnknownFromHereOn,
                         },
-                        Address::Match(_) => false,
+                        SedAddress::Match(_) => false,
                     };
                     *state = match (is_single, begins_at_number) {
                         (false, _) => RangeState::Inside,
-                        (true, true) => RangeState::Over,
+                        (true, true) => RangeState::Finished,
                         (true, false) => RangeState::Before,
                     };
-                    Selected::Yes
+                    AddressMatch::Yes
                 }
-                Selected::No => Selected::No,
-                Selected::Unknown | Selected::Lost => Selected::Lost,
+                AddressMatch::No => AddressMatch::No,
+                AddressMatch::Unknown | AddressMatch::UnknownFromHereOn => AddressMatch::UnknownFromHereOn,
             }
         }
         RangeState::Inside => {
             let ends = match last {
-                Address::Number(number) if *number < line.number => return Selected::Lost,
-                last => last.selects(line),
+                SedAddress::Number(number) if *number < line.number => return AddressMatch::UnknownFromHereOn,
+                last => last.match_line(line),
             };
             match ends {
-                Selected::Yes => *state = if begins_at_number { RangeState::Over } else { RangeState::Before },
-                Selected::No => {}
-                Selected::Unknown | Selected::Lost => return Selected::Lost,
+                AddressMatch::Yes => *state = if begins_at_number { RangeState::Finished } else { RangeState::Before },
+                AddressMatch::No => {}
+                AddressMatch::Unknown | AddressMatch::UnknownFromHereOn => return AddressMatch::UnknownFromHereOn,
             }
-            Selected::Yes
+            AddressMatch::Yes
         }
     }
 }

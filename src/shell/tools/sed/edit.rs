@@ -1,25 +1,25 @@
 //! Runs the commands of `sed` over a text.
 
-use super::Program;
-use super::command::{Command, Current, Function, RangeState, Selected};
-use super::substitute::Substituted;
+use super::SedProgram;
+use super::command::{AddressMatch, CurrentLine, RangeState, SedCommand, SedFunction};
+use super::substitute::SubstitutionResult;
 use crate::needs::Needs;
-use crate::shell::text::{Shape, Text};
-use crate::shell::tools::lines::{Line, lines_of};
-use crate::shell::tools::unseen::{MAX_OUTPUT, needs_of, unseen};
+use crate::shell::text::{PartialText, TextShape};
+use crate::shell::tools::lines::{TextLine, split_into_lines};
+use crate::shell::tools::unseen::{MAX_OUTPUT, find_first_missing_input, make_unknown_text};
 
 /// The result of running the commands of `sed` on one line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Flow {
+enum LineOutcome {
     /// The line is printed unless `-n` is given, and `sed` continues.
     Next,
     /// The line was deleted, so it is not printed.
     Deleted,
     Quit,
     /// The output for this line is unknown.
-    LostLine,
+    LineUnknown,
     /// The output for this line and for all following lines is unknown.
-    LostRest,
+    RestUnknown,
 }
 
 /// The position of a line in the input of `sed`.
@@ -31,25 +31,25 @@ struct LinePosition {
     is_last: Option<bool>,
 }
 
-impl Program {
+impl SedProgram {
     /// Returns the output of `sed` for `input`, which with `-i` is the new content of the file. A partly unknown line
     /// stays unchanged if it is certain that no command applies to it.
-    pub(crate) fn apply_text(&self, input: &Text) -> Text {
-        let needs = needs_of([input], &Needs::answer("what `sed` prints"));
+    pub(crate) fn apply_to_text(&self, input: &PartialText) -> PartialText {
+        let needs = find_first_missing_input([input], &Needs::answer("what `sed` prints"));
         let ranges = vec![RangeState::default(); count_commands(&self.commands)];
-        let mut editor = Editor { program: self, ranges, output: Output::default(), needs };
-        let lines = lines_of(input);
-        let last = lines.iter().rposition(Line::is_certain);
+        let mut editor = SedEditor { program: self, ranges, output: SedOutput::default(), needs };
+        let lines = split_into_lines(input);
+        let last = lines.iter().rposition(TextLine::is_exactly_one_line);
         for (index, line) in lines.iter().enumerate() {
             let is_last =
                 if last == Some(index) && index + 1 < lines.len() { None } else { Some(index + 1 == lines.len()) };
-            let flow = editor.edit_line(line, LinePosition { number: index + 1, is_last });
+            let flow = editor.run_commands_on_line(line, LinePosition { number: index + 1, is_last });
             if editor.output.size > MAX_OUTPUT {
-                return unseen(Shape::Any, &editor.needs);
+                return make_unknown_text(TextShape::Any, &editor.needs);
             }
             match flow {
-                Flow::LostRest => editor.output.push_unseen(&editor.needs),
-                Flow::Quit => {}
+                LineOutcome::RestUnknown => editor.output.append_unknown_text(&editor.needs),
+                LineOutcome::Quit => {}
                 _ => continue,
             }
             break;
@@ -59,106 +59,106 @@ impl Program {
 }
 
 /// The state of a `sed` program while it processes one input text.
-struct Editor<'p> {
-    program: &'p Program,
+struct SedEditor<'p> {
+    program: &'p SedProgram,
     ranges: Vec<RangeState>,
-    output: Output,
+    output: SedOutput,
     needs: Needs,
 }
 
-impl Editor<'_> {
+impl SedEditor<'_> {
     /// Runs the commands on one line, and appends the result to the output.
-    fn edit_line(&mut self, line: &Line, position: LinePosition) -> Flow {
-        if !line.is_certain() {
-            return self.pass_by(line);
+    fn run_commands_on_line(&mut self, line: &TextLine, position: LinePosition) -> LineOutcome {
+        if !line.is_exactly_one_line() {
+            return self.copy_multiline_text_or_mark_unknown(line);
         }
-        let mut line_editor = Run {
+        let mut line_editor = LineEditor {
             text: line.text.clone(),
-            has_break: line.has_break,
+            has_break: line.has_line_break,
             appended: Vec::new(),
-            printed: Output::default(),
+            printed: SedOutput::default(),
             // With `-n`, Busybox adds a line break when it prints a last line that has none.
-            is_printable: line.has_break || !self.program.is_quiet,
+            is_printable: line.has_line_break || !self.program.is_quiet,
             ranges: &mut self.ranges,
             position,
             needs: &self.needs,
         };
-        let flow = line_editor.commands(&self.program.commands);
+        let flow = line_editor.run_commands(&self.program.commands);
         match flow {
-            Flow::Next | Flow::Quit if !self.program.is_quiet => line_editor.print(),
+            LineOutcome::Next | LineOutcome::Quit if !self.program.is_quiet => line_editor.print_current_line(),
             // The skipped commands may or may not have advanced an address range, so later lines are unknown too.
-            Flow::LostLine if !self.program.looks_at_single_lines() => return Flow::LostRest,
-            Flow::LostLine => {
-                self.output.push_unseen(&self.needs);
-                return Flow::Next;
+            LineOutcome::LineUnknown if !self.program.edits_lines_independently() => return LineOutcome::RestUnknown,
+            LineOutcome::LineUnknown => {
+                self.output.append_unknown_text(&self.needs);
+                return LineOutcome::Next;
             }
-            Flow::LostRest => return Flow::LostRest,
+            LineOutcome::RestUnknown => return LineOutcome::RestUnknown,
             _ => {}
         }
-        line_editor.print_appended();
+        line_editor.print_appended_texts();
         let mut printed = line_editor.printed.text;
-        if self.program.may_fail && printed != line.whole() {
-            printed = one_of(&printed, line, &self.needs);
+        if self.program.may_fail && printed != line.text_with_line_break() {
+            printed = merge_edited_and_original_line(&printed, line, &self.needs);
         }
-        self.output.push(&printed);
+        self.output.append_text(&printed);
         flow
     }
 
     /// Handles unknown text that may span any number of lines. The text is copied to the output if no command can
     /// affect it, and otherwise the output is unknown.
-    fn pass_by(&mut self, line: &Line) -> Flow {
-        if !self.program.looks_at_single_lines() {
-            return Flow::LostRest;
+    fn copy_multiline_text_or_mark_unknown(&mut self, line: &TextLine) -> LineOutcome {
+        if !self.program.edits_lines_independently() {
+            return LineOutcome::RestUnknown;
         }
-        if self.program.is_quiet || self.program.commands.iter().any(|command| command.may_touch(&line.text)) {
-            self.output.push_unseen(&self.needs);
+        if self.program.is_quiet || self.program.commands.iter().any(|command| command.may_affect_text(&line.text)) {
+            self.output.append_unknown_text(&self.needs);
         } else {
-            self.output.push(&line.whole());
+            self.output.append_text(&line.text_with_line_break());
         }
-        Flow::Next
+        LineOutcome::Next
     }
 }
 
 /// The text that `sed` has printed so far.
 #[derive(Debug, Clone, Default)]
-struct Output {
-    text: Text,
+struct SedOutput {
+    text: PartialText,
     /// The approximate memory size of the text, which is checked against the output limit.
     size: usize,
     /// True if the last line has no line break. A line break is then added before more text is printed.
-    lacks_break: bool,
+    lacks_final_line_break: bool,
 }
 
-impl Output {
-    fn push(&mut self, text: &Text) {
-        self.text.push_str(if self.lacks_break { "\n" } else { "" });
-        self.lacks_break = false;
-        self.size += text.size() + 1;
-        self.text.push(text);
+impl SedOutput {
+    fn append_text(&mut self, text: &PartialText) {
+        self.text.push_str(if self.lacks_final_line_break { "\n" } else { "" });
+        self.lacks_final_line_break = false;
+        self.size += text.size_in_bytes() + 1;
+        self.text.push_text(text);
     }
 
-    fn push_unseen(&mut self, needs: &Needs) {
-        self.push(&unseen(Shape::Any, needs));
+    fn append_unknown_text(&mut self, needs: &Needs) {
+        self.append_text(&make_unknown_text(TextShape::Any, needs));
     }
 }
 
 /// Returns a text that covers both the edited and the original line, for a script that may fail. If the edit gives a
 /// single line, the result is still known to be a single line.
-fn one_of(printed: &Text, line: &Line, needs: &Needs) -> Text {
-    let is_line = line.has_break && printed.known_end().ends_with('\n') && lines_of(printed).len() == 1;
+fn merge_edited_and_original_line(printed: &PartialText, line: &TextLine, needs: &Needs) -> PartialText {
+    let is_line = line.has_line_break && printed.known_suffix().ends_with('\n') && split_into_lines(printed).len() == 1;
     if !is_line {
-        return unseen(Shape::Any, needs);
+        return make_unknown_text(TextShape::Any, needs);
     }
-    printed.join(&line.whole(), needs)
+    printed.merge_alternatives(&line.text_with_line_break(), needs)
 }
 
 /// The state of one line while the commands of `sed` run on it.
-struct Run<'r> {
-    text: Text,
+struct LineEditor<'r> {
+    text: PartialText,
     has_break: bool,
     /// The texts that the command `a` has queued for printing after the line.
-    appended: Vec<Text>,
-    printed: Output,
+    appended: Vec<PartialText>,
+    printed: SedOutput,
     /// True if all implementations of `sed` print this line identically with the command `p`.
     is_printable: bool,
     ranges: &'r mut [RangeState],
@@ -166,108 +166,116 @@ struct Run<'r> {
     needs: &'r Needs,
 }
 
-impl Run<'_> {
-    fn commands(&mut self, commands: &[Command]) -> Flow {
+impl LineEditor<'_> {
+    fn run_commands(&mut self, commands: &[SedCommand]) -> LineOutcome {
         for command in commands {
             let LinePosition { number, is_last } = self.position;
-            let selected = command.selects(&Current { number, is_last, text: &self.text }, self.ranges);
+            let selected =
+                command.match_addresses_against_line(&CurrentLine { number, is_last, text: &self.text }, self.ranges);
             let flow = match (selected, &command.function) {
-                (Selected::No, _) => continue,
-                (Selected::Lost, _) | (Selected::Unknown, Function::Quit) => Flow::LostRest,
-                (Selected::Unknown, Function::Substitute(substitution)) if !substitution.prints => {
-                    match substitution.apply(&self.text, self.needs) {
-                        Substituted::Unchanged => Flow::Next,
-                        Substituted::Changed(text) => self.become_one_of(&text),
-                        Substituted::Unknown(text) => self.become_text(text),
+                (AddressMatch::No, _) => continue,
+                (AddressMatch::UnknownFromHereOn, _) | (AddressMatch::Unknown, SedFunction::Quit) => {
+                    LineOutcome::RestUnknown
+                }
+                (AddressMatch::Unknown, SedFunction::Substitute(substitution)) if !substitution.prints_line => {
+                    match substitution.apply_to_line(&self.text, self.needs) {
+                        SubstitutionResult::Unchanged => LineOutcome::Next,
+                        SubstitutionResult::Changed(text) => self.mark_line_as_possibly_replaced(&text),
+                        SubstitutionResult::Unknown(text) => self.replace_line_with(text),
                     }
                 }
-                (Selected::Unknown, _) => Flow::LostLine,
-                (Selected::Yes, function) => self.function(function),
+                (AddressMatch::Unknown, _) => LineOutcome::LineUnknown,
+                (AddressMatch::Yes, function) => self.run_function(function),
             };
-            if flow != Flow::Next {
+            if flow != LineOutcome::Next {
                 return flow;
             }
         }
-        Flow::Next
+        LineOutcome::Next
     }
 
-    fn function(&mut self, function: &Function) -> Flow {
+    fn run_function(&mut self, function: &SedFunction) -> LineOutcome {
         match function {
-            Function::Substitute(substitution) => match substitution.apply(&self.text, self.needs) {
-                Substituted::Unchanged => {}
-                Substituted::Unknown(_) if substitution.prints => return Flow::LostLine,
-                Substituted::Changed(_) if substitution.prints && !self.is_printable => return Flow::LostLine,
-                Substituted::Unknown(text) => return self.become_text(text),
-                Substituted::Changed(text) => {
+            SedFunction::Substitute(substitution) => match substitution.apply_to_line(&self.text, self.needs) {
+                SubstitutionResult::Unchanged => {}
+                SubstitutionResult::Unknown(_) if substitution.prints_line => return LineOutcome::LineUnknown,
+                SubstitutionResult::Changed(_) if substitution.prints_line && !self.is_printable => {
+                    return LineOutcome::LineUnknown;
+                }
+                SubstitutionResult::Unknown(text) => return self.replace_line_with(text),
+                SubstitutionResult::Changed(text) => {
                     self.text = text;
-                    if substitution.prints {
-                        self.print();
+                    if substitution.prints_line {
+                        self.print_current_line();
                     }
                 }
             },
-            Function::Delete => return Flow::Deleted,
-            Function::Print if !self.is_printable => return Flow::LostLine,
-            Function::Print => self.print(),
+            SedFunction::Delete => return LineOutcome::Deleted,
+            SedFunction::Print if !self.is_printable => return LineOutcome::LineUnknown,
+            SedFunction::Print => self.print_current_line(),
             // Busybox adds the missing line break when it quits, so the output depends on the implementation.
-            Function::Quit if !self.has_break => return Flow::LostRest,
-            Function::Quit => return Flow::Quit,
-            Function::Append(text) => self.appended.push(text.clone()),
-            Function::Insert(text) => self.print_line(text),
-            Function::Change(text) => {
-                self.print_line(text);
-                return Flow::Deleted;
+            SedFunction::Quit if !self.has_break => return LineOutcome::RestUnknown,
+            SedFunction::Quit => return LineOutcome::Quit,
+            SedFunction::Append(text) => self.appended.push(text.clone()),
+            SedFunction::Insert(text) => self.print_with_line_break(text),
+            SedFunction::Change(text) => {
+                self.print_with_line_break(text);
+                return LineOutcome::Deleted;
             }
-            Function::Group(commands) => return self.commands(commands),
+            SedFunction::Group(commands) => return self.run_commands(commands),
         }
-        Flow::Next
+        LineOutcome::Next
     }
 
     /// Replaces the line with a partly unknown text. Gives up on the line if that text may contain a line break.
-    fn become_text(&mut self, text: Text) -> Flow {
-        if text.may_hold('\n') {
-            return Flow::LostLine;
+    fn replace_line_with(&mut self, text: PartialText) -> LineOutcome {
+        if text.may_contain('\n') {
+            return LineOutcome::LineUnknown;
         }
         self.text = text;
-        Flow::Next
+        LineOutcome::Next
     }
 
     /// Makes the line unknown, because it may or may not have been replaced with `replacement`.
-    fn become_one_of(&mut self, replacement: &Text) -> Flow {
-        if replacement.may_hold('\n') {
-            return Flow::LostLine;
+    fn mark_line_as_possibly_replaced(&mut self, replacement: &PartialText) -> LineOutcome {
+        if replacement.may_contain('\n') {
+            return LineOutcome::LineUnknown;
         }
         if *replacement != self.text {
-            self.text = unseen(self.text.shape().max(replacement.shape()).max(Shape::Line), self.needs);
+            self.text = make_unknown_text(
+                self.text.overall_shape().max(replacement.overall_shape()).max(TextShape::Line),
+                self.needs,
+            );
         }
-        Flow::Next
+        LineOutcome::Next
     }
 
-    fn print(&mut self) {
+    fn print_current_line(&mut self) {
         let mut text = self.text.clone();
         text.push_str(if self.has_break { "\n" } else { "" });
-        self.printed.push(&text);
-        self.printed.lacks_break = !self.has_break;
+        self.printed.append_text(&text);
+        self.printed.lacks_final_line_break = !self.has_break;
     }
 
-    fn print_line(&mut self, text: &Text) {
+    fn print_with_line_break(&mut self, text: &PartialText) {
         let mut line = text.clone();
         line.push_str("\n");
-        self.printed.push(&line);
+        self.printed.append_text(&line);
     }
 
-    fn print_appended(&mut self) {
+    fn print_appended_texts(&mut self) {
         for text in std::mem::take(&mut self.appended) {
-            self.print_line(&text);
+            self.print_with_line_break(&text);
         }
     }
 }
 
 /// Counts the commands, including those nested in `{ … }` blocks.
-fn count_commands(commands: &[Command]) -> usize {
+fn count_commands(commands: &[SedCommand]) -> usize {
     let mut count = 0;
     for command in commands {
         count += 1;
-        if let Function::Group(inner) = &command.function {
+        if let SedFunction::Group(inner) = &command.function {
             count += count_commands(inner);
         }
     }
@@ -277,14 +285,14 @@ fn count_commands(commands: &[Command]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::text::Unknown;
+    use crate::shell::text::UnknownPiece;
 
     const CONFIG: &str = "# redis\nport 6379\nmaxmemory 1gb\n\nsave 60 1\n";
 
     #[track_caller]
     fn assert_edits(script: &str, input: &str, expected: &str) {
-        let program = Program::read(&script.into(), false, false).unwrap();
-        assert_eq!(program.apply(input).as_deref(), Some(expected), "{script}");
+        let program = SedProgram::parse_script(&script.into(), false, false).unwrap();
+        assert_eq!(program.apply_to_known_text(input).as_deref(), Some(expected), "{script}");
     }
 
     #[test]
@@ -330,13 +338,15 @@ mod tests {
             "s/a/b/gg",
             "a",
         ] {
-            assert!(Program::read(&script.into(), false, false).is_none(), "{script}");
+            assert!(SedProgram::parse_script(&script.into(), false, false).is_none(), "{script}");
         }
     }
 
     #[test]
     fn gives_unknown_output_if_implementations_differ() {
-        let apply = |script: &str, input: &str| Program::read(&script.into(), false, true).unwrap().apply(input);
+        let apply = |script: &str, input: &str| {
+            SedProgram::parse_script(&script.into(), false, true).unwrap().apply_to_known_text(input)
+        };
         // Its first line is gone before the range is reached.
         assert_eq!(apply("1d;1,2p", "1\n2\n"), None);
         assert_eq!(apply("p", "1"), None);
@@ -345,28 +355,28 @@ mod tests {
 
     #[test]
     fn keeps_partly_unknown_lines_that_no_command_selects() {
-        let mut input = Text::from("port 1\nrequirepass ");
-        input.push(&Unknown::new(Shape::Line, Needs::Budget).into());
+        let mut input = PartialText::from("port 1\nrequirepass ");
+        input.push_text(&UnknownPiece::new(TextShape::Line, Needs::Budget).into());
         input.push_str("\nsave 1\n");
-        let edit = |script: &str| Program::read(&script.into(), false, false).unwrap().apply_text(&input);
+        let edit = |script: &str| SedProgram::parse_script(&script.into(), false, false).unwrap().apply_to_text(&input);
         assert_eq!(edit("s/^maxmemory .*/x/"), input);
         assert_eq!(edit("/^# /d"), input);
-        assert_eq!(edit("3d").known_start(), "port 1\nrequirepass ");
+        assert_eq!(edit("3d").known_prefix(), "port 1\nrequirepass ");
         let masked = edit("s/^requirepass .*/requirepass x/");
-        assert_eq!((masked.known_start(), masked.known_end()), ("port 1\n", "\nsave 1\n"));
+        assert_eq!((masked.known_prefix(), masked.known_suffix()), ("port 1\n", "\nsave 1\n"));
         let removed = edit("/foo/d");
-        assert_eq!((removed.known_start(), removed.known_end()), ("port 1\n", "save 1\n"));
-        assert_eq!(edit("/foo/,/bar/d").known_end(), "");
+        assert_eq!((removed.known_prefix(), removed.known_suffix()), ("port 1\n", "save 1\n"));
+        assert_eq!(edit("/foo/,/bar/d").known_suffix(), "");
     }
 
     #[test]
     fn keeps_known_lines_around_unknown_multiline_text() {
-        let mut input = Text::from("port 1\n");
-        input.push(&Text::any(Needs::Budget));
+        let mut input = PartialText::from("port 1\n");
+        input.push_text(&PartialText::fully_unknown(Needs::Budget));
         input.push_str("\nsave 1\n");
-        let edit = |script: &str| Program::read(&script.into(), false, false).unwrap().apply_text(&input);
+        let edit = |script: &str| SedProgram::parse_script(&script.into(), false, false).unwrap().apply_to_text(&input);
         let edited = edit("s/port/PORT/");
-        assert_eq!((edited.known_start(), edited.known_end()), ("PORT 1\n", "save 1\n"));
-        assert_eq!(edit("$d").known_start(), "port 1\n");
+        assert_eq!((edited.known_prefix(), edited.known_suffix()), ("PORT 1\n", "save 1\n"));
+        assert_eq!(edit("$d").known_prefix(), "port 1\n");
     }
 }

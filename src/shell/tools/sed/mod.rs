@@ -5,8 +5,8 @@ mod edit;
 mod script;
 mod substitute;
 
-use crate::shell::text::Text;
-use command::Command;
+use crate::shell::text::PartialText;
+use command::SedCommand;
 
 /// The parsed command line of a call of `sed`.
 #[derive(Debug, Clone)]
@@ -16,17 +16,17 @@ pub(crate) struct SedCall {
     /// The suffix of the backup copy of each edited file, as in `-i.bak`.
     pub(crate) backup_suffix: Option<String>,
     /// The parsed script; `None` if the script or an option is not supported.
-    pub(crate) program: Option<Program>,
+    pub(crate) program: Option<SedProgram>,
     /// True if the script is not supported and may run commands or write files other than its operands.
-    pub(crate) may_write_others: bool,
+    pub(crate) may_write_other_files: bool,
     /// The input files. If there are none, `sed` reads standard input.
-    pub(crate) files: Vec<Text>,
+    pub(crate) files: Vec<PartialText>,
 }
 
 /// A parsed `sed` script that can be applied to a text.
 #[derive(Debug, Clone)]
-pub(crate) struct Program {
-    commands: Vec<Command>,
+pub(crate) struct SedProgram {
+    commands: Vec<SedCommand>,
     /// True if automatic printing is turned off with `-n`.
     is_quiet: bool,
     /// True if an unknown piece of the script may cause a syntax error, in which case `sed` changes nothing.
@@ -36,123 +36,139 @@ pub(crate) struct Program {
 impl SedCall {
     /// Parses the arguments of `sed`; `None` if it is uncertain which arguments are files, or if the files are edited
     /// in place.
-    pub(crate) fn read(arguments: &[Text]) -> Option<Self> {
-        let mut parser = Reader::default();
+    pub(crate) fn parse_arguments(arguments: &[PartialText]) -> Option<Self> {
+        let mut parser = SedArgumentParser::default();
         let mut rest = arguments;
         while let Some((word, remaining_arguments)) = rest.split_first() {
-            rest = parser.word(word, remaining_arguments)?;
+            rest = parser.parse_argument(word, remaining_arguments)?;
         }
-        parser.finish()
+        parser.into_sed_call()
     }
 }
 
-impl Program {
+impl SedProgram {
     /// Parses a `sed` script; `None` if the script is not supported.
-    pub(crate) fn read(script: &Text, uses_extended_regex: bool, is_quiet: bool) -> Option<Self> {
-        let (commands, may_fail) = script::read(script, uses_extended_regex)?;
+    pub(crate) fn parse_script(script: &PartialText, uses_extended_regex: bool, is_quiet: bool) -> Option<Self> {
+        let (commands, may_fail) = script::parse_script(script, uses_extended_regex)?;
         Some(Self { commands, is_quiet, may_fail })
     }
 
     /// Creates the script `s/pattern/replacement/g`, with a control character as the delimiter so that both parts may
     /// contain `/`.
-    pub(crate) fn replacing(pattern: &str, replacement: &Text, uses_extended_regex: bool) -> Option<Self> {
+    pub(crate) fn from_global_substitution(
+        pattern: &str,
+        replacement: &PartialText,
+        uses_extended_regex: bool,
+    ) -> Option<Self> {
         let delimiter = "\u{1}";
         if pattern.contains(delimiter) {
             return None;
         }
-        let mut script = Text::from(format!("s{delimiter}{pattern}{delimiter}"));
-        script.push(replacement);
+        let mut script = PartialText::from(format!("s{delimiter}{pattern}{delimiter}"));
+        script.push_text(replacement);
         script.push_str(delimiter);
         script.push_str("g");
-        Self::read(&script, uses_extended_regex, false)
+        Self::parse_script(&script, uses_extended_regex, false)
     }
 
     /// Returns true if the script's effect on each line is independent of all other lines.
-    pub(crate) fn looks_at_single_lines(&self) -> bool {
-        !self.commands.iter().any(Command::counts_lines)
+    pub(crate) fn edits_lines_independently(&self) -> bool {
+        !self.commands.iter().any(SedCommand::depends_on_other_lines)
     }
 
     /// Returns the output for a fully known input; `None` if the output is uncertain.
     #[cfg(test)]
-    fn apply(&self, input: &str) -> Option<String> {
-        self.apply_text(&input.into()).known().map(str::to_owned)
+    fn apply_to_known_text(&self, input: &str) -> Option<String> {
+        self.apply_to_text(&input.into()).as_known_str().map(str::to_owned)
     }
 }
 
 /// Parses the options and operands of `sed`, which may come in any order.
 #[derive(Default)]
-struct Reader {
+struct SedArgumentParser {
     /// The options seen so far: `i`, `n`, `E` and `f`, and `?` for an option that busybox lacks or that is not
     /// modelled.
     flags: String,
     backup_suffix: Option<String>,
     /// The scripts of all `-e` options, joined with line breaks.
-    script: Option<Text>,
-    operands: Vec<Text>,
+    script: Option<PartialText>,
+    operands: Vec<PartialText>,
     are_options_over: bool,
 }
 
-impl Reader {
+impl SedArgumentParser {
     /// Parses one argument, and returns the arguments that remain. An option may consume the next argument as its
     /// value.
-    fn word<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
-        if self.are_options_over || !argument.may_begin_with('-') || argument.known() == Some("-") {
+    fn parse_argument<'w>(
+        &mut self,
+        argument: &PartialText,
+        remaining_arguments: &'w [PartialText],
+    ) -> Option<&'w [PartialText]> {
+        if self.are_options_over || !argument.may_begin_with('-') || argument.as_known_str() == Some("-") {
             self.operands.push(argument.clone());
             return Some(remaining_arguments);
         }
-        if argument.known() == Some("--") {
+        if argument.as_known_str() == Some("--") {
             self.are_options_over = true;
             return Some(remaining_arguments);
         }
-        if argument.known_start().starts_with("--") {
-            self.long(argument, remaining_arguments)
+        if argument.known_prefix().starts_with("--") {
+            self.parse_long_option(argument, remaining_arguments)
         } else {
-            self.cluster(argument, remaining_arguments)
+            self.parse_short_options(argument, remaining_arguments)
         }
     }
 
-    fn long<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
-        if let Some(script) = without_start(argument, "--expression=") {
-            self.add_script(&script);
+    fn parse_long_option<'w>(
+        &mut self,
+        argument: &PartialText,
+        remaining_arguments: &'w [PartialText],
+    ) -> Option<&'w [PartialText]> {
+        if let Some(script) = strip_known_prefix(argument, "--expression=") {
+            self.append_script(&script);
             return Some(remaining_arguments);
         }
-        match argument.known()? {
+        match argument.as_known_str()? {
             "--quiet" | "--silent" => self.flags.push('n'),
             "--regexp-extended" => self.flags.push('E'),
             "--in-place" => self.flags.push('i'),
             "--posix" | "--separate" | "--debug" | "--null-data" | "--unbuffered" | "--sandbox" => self.flags.push('?'),
             "--expression" => {
                 let (script, remaining_arguments) = remaining_arguments.split_first()?;
-                self.add_script(script);
+                self.append_script(script);
                 return Some(remaining_arguments);
             }
-            known if known.starts_with("--file=") => self.add_file(),
-            known => self.set_in_place(known.strip_prefix("--in-place=")?),
+            known if known.starts_with("--file=") => self.record_script_file_option(),
+            known => self.enable_in_place_with_backup_suffix(known.strip_prefix("--in-place=")?),
         }
         Some(remaining_arguments)
     }
 
     /// Parses a group of short options, such as `-ni.bak`.
-    fn cluster<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
-        let letters = argument.known_start().strip_prefix('-')?;
+    fn parse_short_options<'w>(
+        &mut self,
+        argument: &PartialText,
+        remaining_arguments: &'w [PartialText],
+    ) -> Option<&'w [PartialText]> {
+        let letters = argument.known_prefix().strip_prefix('-')?;
         for (index, letter) in letters.char_indices() {
             let before = letters.get(..index)?;
-            let rest = without_start(argument, &format!("-{before}{letter}"))?;
+            let rest = strip_known_prefix(argument, &format!("-{before}{letter}"))?;
             match letter {
                 'n' | 'E' => self.flags.push(letter),
                 'r' => self.flags.push('E'),
                 's' | 'u' | 'z' => self.flags.push('?'),
                 'i' => {
-                    self.set_in_place(rest.known()?);
+                    self.enable_in_place_with_backup_suffix(rest.as_known_str()?);
                     return Some(remaining_arguments);
                 }
                 'e' | 'f' => {
                     let (value, remaining_arguments) =
                         if rest.is_empty() { remaining_arguments.split_first()? } else { (&rest, remaining_arguments) };
                     if letter == 'e' {
-                        self.add_script(value);
+                        self.append_script(value);
                     } else {
-                        self.add_file();
+                        self.record_script_file_option();
                     }
                     return Some(remaining_arguments);
                 }
@@ -160,10 +176,10 @@ impl Reader {
             }
         }
         // An unknown rest of the argument would be more options, so the argument must be fully known.
-        argument.known().map(|_| remaining_arguments)
+        argument.as_known_str().map(|_| remaining_arguments)
     }
 
-    fn set_in_place(&mut self, suffix: &str) {
+    fn enable_in_place_with_backup_suffix(&mut self, suffix: &str) {
         self.flags.push('i');
         if !suffix.is_empty() {
             // In a backup suffix, `*` stands for the file name and `/` names a folder. Neither is modelled.
@@ -172,43 +188,43 @@ impl Reader {
         }
     }
 
-    fn add_script(&mut self, script: &Text) {
+    fn append_script(&mut self, script: &PartialText) {
         match &mut self.script {
             Some(earlier_scripts) => {
                 earlier_scripts.push_str("\n");
-                earlier_scripts.push(script);
+                earlier_scripts.push_text(script);
             }
             None => self.script = Some(script.clone()),
         }
     }
 
     /// Records the option `-f`. The script file is not read, so the call counts as unsupported.
-    fn add_file(&mut self) {
+    fn record_script_file_option(&mut self) {
         self.flags.push_str("?f");
-        self.add_script(&Text::default());
+        self.append_script(&PartialText::default());
     }
 
-    fn finish(mut self) -> Option<SedCall> {
+    fn into_sed_call(mut self) -> Option<SedCall> {
         let script = match self.script {
             Some(script) => script,
             None if self.operands.is_empty() => return None,
             None => self.operands.remove(0),
         };
         let has = |flag| self.flags.contains(flag);
-        let program = if has('?') { None } else { Program::read(&script, has('E'), has('n')) };
+        let program = if has('?') { None } else { SedProgram::parse_script(&script, has('E'), has('n')) };
         let in_place = has('i');
-        let may_write_others = program.is_none() && (has('f') || may_write(&script));
+        let may_write_others = program.is_none() && (has('f') || may_write_files_or_run_commands(&script));
         // After a syntax error, `sed -i` leaves the file unchanged, but `sed` without `-i` prints nothing.
         let program = program.filter(|program| in_place || !program.may_fail);
         let (backup_suffix, files) = (self.backup_suffix, self.operands);
-        Some(SedCall { in_place, backup_suffix, program, may_write_others, files })
+        Some(SedCall { in_place, backup_suffix, program, may_write_other_files: may_write_others, files })
     }
 }
 
 /// Returns true if a script may use `w`, `W` or `e` as a command or flag. Each of these letters counts unless it
 /// follows a letter that is not a flag of `s`.
-fn may_write(script: &Text) -> bool {
-    let Some(known) = script.known() else { return true };
+fn may_write_files_or_run_commands(script: &PartialText) -> bool {
+    let Some(known) = script.as_known_str() else { return true };
     let mut previous = ' ';
     for character in known.chars() {
         if matches!(character, 'w' | 'W' | 'e') && (!previous.is_alphabetic() || "gpIiMm".contains(previous)) {
@@ -220,8 +236,8 @@ fn may_write(script: &Text) -> bool {
 }
 
 /// Returns `word` without `prefix`; `None` unless the known start of `word` begins with `prefix`.
-fn without_start(word: &Text, prefix: &str) -> Option<Text> {
-    let mut rest = Text::from(word.known_start().strip_prefix(prefix)?);
+fn strip_known_prefix(word: &PartialText, prefix: &str) -> Option<PartialText> {
+    let mut rest = PartialText::from(word.known_prefix().strip_prefix(prefix)?);
     for piece in word.pieces().iter().skip(1) {
         rest.push_piece(piece);
     }
@@ -232,11 +248,11 @@ fn without_start(word: &Text, prefix: &str) -> Option<Text> {
 mod tests {
     use super::*;
     use crate::needs::Needs;
-    use crate::shell::text::{Shape, Unknown};
+    use crate::shell::text::{TextShape, UnknownPiece};
 
     fn read(words: &[&str]) -> SedCall {
-        let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
-        SedCall::read(&words).unwrap()
+        let words: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
+        SedCall::parse_arguments(&words).unwrap()
     }
 
     #[test]
@@ -244,60 +260,60 @@ mod tests {
         let call = read(&["-i.bak", "-E", "s/(a)/[\\1]/", "/etc/redis.conf"]);
         assert!(call.in_place && call.backup_suffix.as_deref() == Some(".bak"));
         assert_eq!(call.files, ["/etc/redis.conf".into()]);
-        assert_eq!(call.program.unwrap().apply("bab\n").unwrap(), "b[a]b\n");
+        assert_eq!(call.program.unwrap().apply_to_known_text("bab\n").unwrap(), "b[a]b\n");
         let call = read(&["s/a/b/", "-i", "file", "--in-place"]);
         assert!(call.in_place && call.backup_suffix.is_none() && call.files == ["file".into()]);
         let call = read(&["-ne", "/a/p", "-e", "s/a/b/p", "--", "-x"]);
         assert_eq!(call.files, ["-x".into()]);
-        assert_eq!(call.program.unwrap().apply("a\nc\n").unwrap(), "a\nb\n");
+        assert_eq!(call.program.unwrap().apply_to_known_text("a\nc\n").unwrap(), "a\nb\n");
         assert!(read(&["-iE", "s/a/b/", "f"]).backup_suffix.as_deref() == Some("E"));
         assert!(read(&["-f", "script", "f"]).program.is_none());
         assert!(read(&["-z", "s/a/b/"]).program.is_none());
-        assert!(SedCall::read(&[]).is_none());
-        assert!(SedCall::read(&["--follow-symlinks".into(), "p".into()]).is_none());
+        assert!(SedCall::parse_arguments(&[]).is_none());
+        assert!(SedCall::parse_arguments(&["--follow-symlinks".into(), "p".into()]).is_none());
     }
 
     #[test]
     fn detects_scripts_that_may_write_other_files() {
-        assert!(read(&[&format!("{}w /data/a", "p;".repeat(100))]).may_write_others, "behind what is read");
+        assert!(read(&[&format!("{}w /data/a", "p;".repeat(100))]).may_write_other_files, "behind what is read");
         for script in ["w file", "s/a/b/w file", "s/a/b/gw file", "/a/{N;W file\n}", "1e date", "s/a/date/e"] {
-            assert!(read(&["-n", script]).may_write_others, "{script}");
+            assert!(read(&["-n", script]).may_write_other_files, "{script}");
         }
-        assert!(read(&["-f", "script"]).may_write_others);
+        assert!(read(&["-f", "script"]).may_write_other_files);
         for script in [":a;N;$!ba;s/\n/ /g", "s/wax/b/", "y/abc/xyz/"] {
-            assert!(!read(&[script]).may_write_others, "{script}");
+            assert!(!read(&[script]).may_write_other_files, "{script}");
         }
     }
 
     #[test]
     fn rejects_unknown_arguments_that_may_be_options() {
-        let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        assert!(SedCall::read(&["p".into(), unknown(Shape::Line)]).is_none());
-        let call = SedCall::read(&["p".into(), unknown(Shape::Word)]).unwrap();
-        assert_eq!(call.files, [unknown(Shape::Word)]);
+        let unknown = |shape| PartialText::from(UnknownPiece::new(shape, Needs::Budget));
+        assert!(SedCall::parse_arguments(&["p".into(), unknown(TextShape::Line)]).is_none());
+        let call = SedCall::parse_arguments(&["p".into(), unknown(TextShape::Word)]).unwrap();
+        assert_eq!(call.files, [unknown(TextShape::Word)]);
     }
 
     #[test]
     fn keeps_known_text_around_an_unknown_replacement() {
-        let mut script = Text::from("s|^port .*|port ");
-        script.push(&Unknown::new(Shape::Word, Needs::Budget).into());
+        let mut script = PartialText::from("s|^port .*|port ");
+        script.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
         script.push_str("|");
-        let call = SedCall::read(&[script]).unwrap();
-        let output = call.program.unwrap().apply_text(&"bind *\nport 1\nsave 1\n".into());
-        assert_eq!((output.known_start(), output.known_end()), ("bind *\nport ", "\nsave 1\n"));
+        let call = SedCall::parse_arguments(&[script]).unwrap();
+        let output = call.program.unwrap().apply_to_text(&"bind *\nport 1\nsave 1\n".into());
+        assert_eq!((output.known_prefix(), output.known_suffix()), ("bind *\nport ", "\nsave 1\n"));
         // The unknown word may hold the delimiter.
-        let mut script = Text::from("s/^port .*/port ");
-        script.push(&Unknown::new(Shape::Word, Needs::Budget).into());
+        let mut script = PartialText::from("s/^port .*/port ");
+        script.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
         script.push_str("/");
-        assert!(SedCall::read(&[script.clone()]).unwrap().program.is_none());
-        let call = SedCall::read(&["-i".into(), script, "f".into()]).unwrap();
-        let output = call.program.unwrap().apply_text(&"bind *\nport 1\nsave 1\n".into());
-        assert_eq!((output.known_start(), output.known_end()), ("bind *\nport ", "\nsave 1\n"));
+        assert!(SedCall::parse_arguments(&[script.clone()]).unwrap().program.is_none());
+        let call = SedCall::parse_arguments(&["-i".into(), script, "f".into()]).unwrap();
+        let output = call.program.unwrap().apply_to_text(&"bind *\nport 1\nsave 1\n".into());
+        assert_eq!((output.known_prefix(), output.known_suffix()), ("bind *\nport ", "\nsave 1\n"));
     }
 
     #[test]
     fn builds_a_global_substitution_from_pattern_and_replacement() {
-        let program = Program::replacing("^#?(save) .*", &"\\1 \"\"".into(), true).unwrap();
-        assert_eq!(program.apply("#save 5\nx\n").unwrap(), "save \"\"\nx\n");
+        let program = SedProgram::from_global_substitution("^#?(save) .*", &"\\1 \"\"".into(), true).unwrap();
+        assert_eq!(program.apply_to_known_text("#save 5\nx\n").unwrap(), "save \"\"\nx\n");
     }
 }

@@ -1,11 +1,11 @@
 //! Parses a `sed` script. A script is rejected if GNU and busybox interpret it differently, or if it uses a feature
 //! that is not modelled.
 
-use super::command::{Address, Command, Function, Lines};
-use super::substitute::{Part, PlainWord, Substitution};
-use crate::shell::text::{Shape, Text, Unknown};
-use crate::shell::tools::regex::{Regex, Syntax};
-use crate::shell::tools::symbols::{Symbol, symbols_of, text_of};
+use super::command::{SedAddress, SedCommand, SedFunction, SedLineSelector};
+use super::substitute::{LiteralWordRegex, ReplacementPart, Substitution};
+use crate::shell::text::{PartialText, TextShape, UnknownPiece};
+use crate::shell::tools::regex::{Regex, RegexSyntax};
+use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
 
 /// The maximum length of a script, in symbols.
 const MAX_LENGTH: usize = 1 << 15;
@@ -15,145 +15,145 @@ const MAX_COMMANDS: usize = 64;
 const MAX_DEPTH: usize = 8;
 
 /// Parses a script. Returns its commands, and a flag that is true if an unknown piece may cause a syntax error.
-pub(super) fn read(script: &Text, uses_extended_regex: bool) -> Option<(Vec<Command>, bool)> {
-    let symbols = symbols_of(script);
-    if symbols.len() > MAX_LENGTH || script.known_start().starts_with("#n") {
+pub(super) fn parse_script(script: &PartialText, uses_extended_regex: bool) -> Option<(Vec<SedCommand>, bool)> {
+    let symbols = split_into_symbols(script);
+    if symbols.len() > MAX_LENGTH || script.known_prefix().starts_with("#n") {
         return None;
     }
-    let syntax = if uses_extended_regex { Syntax::Extended } else { Syntax::Basic };
-    let mut parser = Reader { rest: &symbols, syntax, depth: 0, count: 0, may_fail: false };
-    let commands = parser.commands()?;
+    let syntax = if uses_extended_regex { RegexSyntax::Extended } else { RegexSyntax::Basic };
+    let mut parser = SedScriptParser { rest: &symbols, syntax, depth: 0, command_count: 0, may_fail: false };
+    let commands = parser.parse_commands()?;
     parser.rest.is_empty().then_some((commands, parser.may_fail))
 }
 
-struct Reader<'s> {
+struct SedScriptParser<'s> {
     rest: &'s [Symbol],
-    syntax: Syntax,
+    syntax: RegexSyntax,
     depth: usize,
-    count: usize,
+    command_count: usize,
     may_fail: bool,
 }
 
-impl Reader<'_> {
+impl SedScriptParser<'_> {
     /// Parses commands up to the end of the script or the `}` that closes the current block.
-    fn commands(&mut self) -> Option<Vec<Command>> {
+    fn parse_commands(&mut self) -> Option<Vec<SedCommand>> {
         let mut commands = Vec::new();
         loop {
-            self.skip(&[' ', '\t', '\n', ';']);
-            match self.peek() {
+            self.skip_chars(&[' ', '\t', '\n', ';']);
+            match self.peek_char() {
                 None if self.rest.is_empty() => return Some(commands),
                 Some('}') => return Some(commands),
                 Some('#') => {
-                    self.line()?;
+                    self.consume_rest_of_line()?;
                 }
-                _ if self.count >= MAX_COMMANDS => return None,
-                _ => commands.push(self.command()?),
+                _ if self.command_count >= MAX_COMMANDS => return None,
+                _ => commands.push(self.parse_command()?),
             }
         }
     }
 
-    fn command(&mut self) -> Option<Command> {
-        let lines = self.lines()?;
-        self.skip(&[' ', '\t']);
-        let is_negated = self.take('!');
-        self.skip(&[' ', '\t']);
-        let number = self.count;
-        self.count += 1;
-        let is_range = matches!(lines, Lines::Range(..));
-        let function = match self.next()? {
-            's' => Function::Substitute(self.substitution()?),
-            'd' => Function::Delete,
-            'p' => Function::Print,
-            'q' if !is_range => Function::Quit,
-            'a' if !is_range => Function::Append(self.text()?),
-            'i' if !is_range => Function::Insert(self.text()?),
-            'c' if !is_range && !is_negated => Function::Change(self.text()?),
-            '{' => self.group()?,
+    fn parse_command(&mut self) -> Option<SedCommand> {
+        let lines = self.parse_line_selector()?;
+        self.skip_chars(&[' ', '\t']);
+        let is_negated = self.consume_char('!');
+        self.skip_chars(&[' ', '\t']);
+        let number = self.command_count;
+        self.command_count += 1;
+        let is_range = matches!(lines, SedLineSelector::Range(..));
+        let function = match self.next_char()? {
+            's' => SedFunction::Substitute(self.parse_substitution()?),
+            'd' => SedFunction::Delete,
+            'p' => SedFunction::Print,
+            'q' if !is_range => SedFunction::Quit,
+            'a' if !is_range => SedFunction::Append(self.parse_text_argument()?),
+            'i' if !is_range => SedFunction::Insert(self.parse_text_argument()?),
+            'c' if !is_range && !is_negated => SedFunction::Change(self.parse_text_argument()?),
+            '{' => self.parse_block()?,
             _ => return None,
         };
-        let is_text = matches!(function, Function::Append(_) | Function::Insert(_) | Function::Change(_));
+        let is_text = matches!(function, SedFunction::Append(_) | SedFunction::Insert(_) | SedFunction::Change(_));
         if !is_text {
-            self.end_of_command()?;
+            self.expect_end_of_command()?;
         }
-        Some(Command::new(lines, is_negated, function, number))
+        Some(SedCommand::new(lines, is_negated, function, number))
     }
 
     /// Returns `Some` if the command ends here: at a semicolon, a line break, a comment, or the end of the block or
     /// script.
-    fn end_of_command(&mut self) -> Option<()> {
-        self.skip(&[' ', '\t']);
-        (self.rest.is_empty() || matches!(self.peek()?, ';' | '\n' | '}' | '#')).then_some(())
+    fn expect_end_of_command(&mut self) -> Option<()> {
+        self.skip_chars(&[' ', '\t']);
+        (self.rest.is_empty() || matches!(self.peek_char()?, ';' | '\n' | '}' | '#')).then_some(())
     }
 
-    fn group(&mut self) -> Option<Function> {
+    fn parse_block(&mut self) -> Option<SedFunction> {
         if self.depth >= MAX_DEPTH {
             return None;
         }
         self.depth += 1;
-        let commands = self.commands()?;
+        let commands = self.parse_commands()?;
         self.depth -= 1;
-        self.take('}').then_some(Function::Group(commands))
+        self.consume_char('}').then_some(SedFunction::Group(commands))
     }
 
-    fn lines(&mut self) -> Option<Lines> {
-        if !self.peek().is_some_and(|character| matches!(character, '$' | '/' | '\\' | '0'..='9')) {
-            return Some(Lines::All);
+    fn parse_line_selector(&mut self) -> Option<SedLineSelector> {
+        if !self.peek_char().is_some_and(|character| matches!(character, '$' | '/' | '\\' | '0'..='9')) {
+            return Some(SedLineSelector::All);
         }
-        let first = self.address()?;
-        if !self.take(',') {
-            return Some(Lines::At(first));
+        let first = self.parse_address()?;
+        if !self.consume_char(',') {
+            return Some(SedLineSelector::At(first));
         }
-        self.skip(&[' ', '\t']);
-        Some(Lines::Range(first, self.address()?))
+        self.skip_chars(&[' ', '\t']);
+        Some(SedLineSelector::Range(first, self.parse_address()?))
     }
 
-    fn address(&mut self) -> Option<Address> {
-        match self.peek()? {
+    fn parse_address(&mut self) -> Option<SedAddress> {
+        match self.peek_char()? {
             '$' => {
-                self.next()?;
-                Some(Address::Last)
+                self.next_char()?;
+                Some(SedAddress::Last)
             }
-            '0'..='9' => self.number(),
+            '0'..='9' => self.parse_line_number(),
             '/' => {
-                self.next()?;
-                self.match_address('/')
+                self.next_char()?;
+                self.parse_regex_address('/')
             }
             '\\' => {
-                self.next()?;
-                let delimiter = self.next().filter(|character| !matches!(character, '\n' | '\\'))?;
-                self.match_address(delimiter)
+                self.next_char()?;
+                let delimiter = self.next_char().filter(|character| !matches!(character, '\n' | '\\'))?;
+                self.parse_regex_address(delimiter)
             }
             _ => None,
         }
     }
 
-    fn number(&mut self) -> Option<Address> {
+    fn parse_line_number(&mut self) -> Option<SedAddress> {
         let mut number = 0_usize;
-        while let Some(digit) = self.peek().and_then(|character| character.to_digit(10)) {
-            self.next()?;
+        while let Some(digit) = self.peek_char().and_then(|character| character.to_digit(10)) {
+            self.next_char()?;
             number = number.checked_mul(10)?.checked_add(usize::try_from(digit).ok()?)?;
         }
         // The addresses `0,/regex/` and `1~2` are GNU extensions, so they are rejected.
-        (number > 0 && self.peek() != Some('~')).then_some(Address::Number(number))
+        (number > 0 && self.peek_char() != Some('~')).then_some(SedAddress::Number(number))
     }
 
-    fn match_address(&mut self, delimiter: char) -> Option<Address> {
-        let expression = self.expression(delimiter)?;
-        let regex = if self.take('I') {
-            Regex::ignoring_case(&expression, self.syntax)
+    fn parse_regex_address(&mut self, delimiter: char) -> Option<SedAddress> {
+        let expression = self.read_regex_until(delimiter)?;
+        let regex = if self.consume_char('I') {
+            Regex::new_ignoring_case(&expression, self.syntax)
         } else {
             Regex::new(&expression, self.syntax)
         };
-        Some(Address::Match(regex?))
+        Some(SedAddress::Match(regex?))
     }
 
     /// Reads the text of a regular expression up to `delimiter`.
-    fn expression(&mut self, delimiter: char) -> Option<String> {
+    fn read_regex_until(&mut self, delimiter: char) -> Option<String> {
         let mut expression = String::new();
-        let mut bracket = Bracket::default();
+        let mut bracket = BracketTracker::default();
         loop {
-            let character = self.next()?;
-            if bracket.is_inside(character, expression.chars().next_back()) {
+            let character = self.next_char()?;
+            if bracket.advance_and_check_inside_brackets(character, expression.chars().next_back()) {
                 // Implementations of `sed` disagree about a backslash inside `[…]`.
                 if character == '\n' || character == '\\' {
                     return None;
@@ -164,16 +164,16 @@ impl Reader<'_> {
             match character {
                 '\n' => return None,
                 character if character == delimiter => return Some(expression),
-                '\\' => self.push_escaped(&mut expression, delimiter)?,
+                '\\' => self.append_escaped_char(&mut expression, delimiter)?,
                 character => expression.push(character),
             }
         }
     }
 
-    fn push_escaped(&mut self, expression: &mut String, delimiter: char) -> Option<()> {
-        match self.next()? {
+    fn append_escaped_char(&mut self, expression: &mut String, delimiter: char) -> Option<()> {
+        match self.next_char()? {
             character if character == delimiter => {
-                if !is_literal_delimiter(character) {
+                if !is_delimiter_literal_when_escaped(character) {
                     return None;
                 }
                 expression.push(character);
@@ -189,13 +189,13 @@ impl Reader<'_> {
         Some(())
     }
 
-    fn substitution(&mut self) -> Option<Substitution> {
-        let delimiter = self.next().filter(|character| !matches!(character, '\n' | '\\'))?;
-        let expression = self.expression(delimiter)?;
-        let replacement = self.replacement(delimiter)?;
+    fn parse_substitution(&mut self) -> Option<Substitution> {
+        let delimiter = self.next_char().filter(|character| !matches!(character, '\n' | '\\'))?;
+        let expression = self.read_regex_until(delimiter)?;
+        let replacement = self.parse_replacement(delimiter)?;
         let (mut is_global, mut which, mut prints, mut ignores_case) = (false, None, false, false);
         loop {
-            match self.peek() {
+            match self.peek_char() {
                 Some('g') if !is_global => is_global = true,
                 Some('p') if !prints => prints = true,
                 Some('i' | 'I') if !ignores_case => ignores_case = true,
@@ -203,43 +203,53 @@ impl Reader<'_> {
                 Some('0'..='9' | 'g' | 'p' | 'i' | 'I') => return None,
                 _ => break,
             }
-            self.next()?;
+            self.next_char()?;
         }
-        let build = if ignores_case { Regex::ignoring_case } else { Regex::new };
+        let build = if ignores_case { Regex::new_ignoring_case } else { Regex::new };
         let regex = build(&expression, self.syntax)?;
-        let groups = regex.groups();
-        let lacks_group = replacement.iter().any(|part| matches!(part, Part::Group(number) if *number > groups));
+        let groups = regex.group_count();
+        let lacks_group =
+            replacement.iter().any(|part| matches!(part, ReplacementPart::Group(number) if *number > groups));
         // A numeric flag, as in `s/a/b/2`, is not portable in three cases. With `g`, GNU replaces from that match on.
         // Implementations count empty matches differently. Busybox does not count matches if the expression has `^`.
         let is_count_portable = match which {
             Some(_) if is_global => false,
             None | Some(1) => true,
-            Some(_) => !regex.holds_start() && regex.is_match(&Text::default()) == Some(false),
+            Some(_) => !regex.has_start_anchor() && regex.is_match(&PartialText::default()) == Some(false),
         };
         let is_supported = !lacks_group && is_count_portable;
         let which = which.unwrap_or(1);
-        let word = if ignores_case { None } else { PlainWord::of(&expression) };
-        is_supported.then_some(Substitution { regex, replacement, is_global, which, prints, literal_word: word })
+        let word = if ignores_case { None } else { LiteralWordRegex::from_expression(&expression) };
+        is_supported.then_some(Substitution {
+            regex,
+            replacement,
+            is_global,
+            match_number: which,
+            prints_line: prints,
+            literal_word: word,
+        })
     }
 
-    fn replacement(&mut self, delimiter: char) -> Option<Vec<Part>> {
+    fn parse_replacement(&mut self, delimiter: char) -> Option<Vec<ReplacementPart>> {
         let mut parts = Vec::new();
         let mut known = String::new();
         loop {
             let (symbol, rest) = self.rest.split_first()?;
             self.rest = rest;
             let part = match symbol {
-                Symbol::Run(unknown) => Part::Unknown(self.unknown(unknown, delimiter)?),
+                Symbol::UnknownText(unknown) => {
+                    ReplacementPart::Unknown(self.accept_unknown_text_in_replacement(unknown, delimiter)?)
+                }
                 Symbol::Char('\n') => return None,
                 Symbol::Char(character) if *character == delimiter => break,
-                Symbol::Char('&') => Part::Whole,
-                Symbol::Char('\\') => match self.next()? {
+                Symbol::Char('&') => ReplacementPart::WholeMatch,
+                Symbol::Char('\\') => match self.next_char()? {
                     character if character == delimiter => {
-                        known.push(Some(character).filter(|character| is_literal_delimiter(*character))?);
+                        known.push(Some(character).filter(|character| is_delimiter_literal_when_escaped(*character))?);
                         continue;
                     }
-                    '0' => Part::Whole,
-                    digit @ '1'..='9' => Part::Group(usize::try_from(digit.to_digit(10)?).ok()?),
+                    '0' => ReplacementPart::WholeMatch,
+                    digit @ '1'..='9' => ReplacementPart::Group(usize::try_from(digit.to_digit(10)?).ok()?),
                     'n' => {
                         known.push('\n');
                         continue;
@@ -259,12 +269,12 @@ impl Reader<'_> {
                 }
             };
             if !known.is_empty() {
-                parts.push(Part::Known(std::mem::take(&mut known)));
+                parts.push(ReplacementPart::Known(std::mem::take(&mut known)));
             }
             parts.push(part);
         }
         if !known.is_empty() {
-            parts.push(Part::Known(known));
+            parts.push(ReplacementPart::Known(known));
         }
         Some(parts)
     }
@@ -274,97 +284,97 @@ impl Reader<'_> {
     /// The only special character that a `Shape::Word` can contain is the delimiter. That would be a syntax error,
     /// because the real delimiter follows too. Any other single-line piece is assumed to have no special characters,
     /// because otherwise `sed` would not write a working password or address.
-    fn unknown(&mut self, unknown: &Unknown, delimiter: char) -> Option<Unknown> {
-        if unknown.shape.may_break() {
+    fn accept_unknown_text_in_replacement(&mut self, unknown: &UnknownPiece, delimiter: char) -> Option<UnknownPiece> {
+        if unknown.shape.may_contain_line_break() {
             return None;
         }
-        self.may_fail |= unknown.shape == Shape::Word && unknown.shape.may_hold(delimiter);
+        self.may_fail |= unknown.shape == TextShape::Word && unknown.shape.may_contain(delimiter);
         Some(unknown.clone())
     }
 
     /// Parses the text argument of the commands `a`, `i` and `c`, which is the rest of the line or the next line.
-    fn text(&mut self) -> Option<Text> {
-        self.skip(&[' ', '\t']);
-        if self.take('\\') {
+    fn parse_text_argument(&mut self) -> Option<PartialText> {
+        self.skip_chars(&[' ', '\t']);
+        if self.consume_char('\\') {
             let before = self.rest;
-            self.skip(&[' ', '\t']);
-            if !self.take('\n') {
+            self.skip_chars(&[' ', '\t']);
+            if !self.consume_char('\n') {
                 self.rest = before;
             }
         }
-        let text = self.line()?;
-        (text.is_filled() && !text.may_hold('\\')).then_some(text)
+        let text = self.consume_rest_of_line()?;
+        (text.is_certainly_non_empty() && !text.may_contain('\\')).then_some(text)
     }
 
     /// Consumes the script up to the next line break; `None` if an unknown piece of that text may contain a line break.
-    fn line(&mut self) -> Option<Text> {
+    fn consume_rest_of_line(&mut self) -> Option<PartialText> {
         let end = self.rest.iter().position(|symbol| *symbol == Symbol::Char('\n')).unwrap_or(self.rest.len());
         let (line, rest) = self.rest.split_at_checked(end)?;
         self.rest = rest;
-        let line = text_of(line);
-        (!line.may_hold('\n')).then_some(line)
+        let line = join_symbols(line);
+        (!line.may_contain('\n')).then_some(line)
     }
 
-    fn peek(&self) -> Option<char> {
-        self.rest.first().and_then(Symbol::letter)
+    fn peek_char(&self) -> Option<char> {
+        self.rest.first().and_then(Symbol::known_char)
     }
 
-    fn next(&mut self) -> Option<char> {
-        let character = self.peek()?;
+    fn next_char(&mut self) -> Option<char> {
+        let character = self.peek_char()?;
         self.rest = self.rest.get(1..)?;
         Some(character)
     }
 
-    fn take(&mut self, character: char) -> bool {
-        let is_there = self.peek() == Some(character);
+    fn consume_char(&mut self, character: char) -> bool {
+        let is_there = self.peek_char() == Some(character);
         if is_there {
             self.rest = self.rest.get(1..).unwrap_or_default();
         }
         is_there
     }
 
-    fn skip(&mut self, characters: &[char]) {
-        while let Some(character) = self.peek().filter(|character| characters.contains(character)) {
-            self.take(character);
+    fn skip_chars(&mut self, characters: &[char]) {
+        while let Some(character) = self.peek_char().filter(|character| characters.contains(character)) {
+            self.consume_char(character);
         }
     }
 }
 
 /// Returns true if every `sed` treats this delimiter as a literal character when it is escaped with a backslash.
-fn is_literal_delimiter(character: char) -> bool {
+fn is_delimiter_literal_when_escaped(character: char) -> bool {
     matches!(character, '/' | ',' | '#' | '@' | ':' | '%' | '~' | '!' | ';' | '"' | '\'' | '_' | '=')
 }
 
 /// Tracks if the parser is inside a bracket expression (`[…]`) of a regular expression.
 #[derive(Default)]
-struct Bracket {
+struct BracketTracker {
     /// The number of characters read after the `[`, not counting a leading `^`; `None` outside brackets.
-    read: Option<usize>,
-    is_named: bool,
+    chars_read: Option<usize>,
+    is_in_named_class: bool,
     is_escaped: bool,
 }
 
-impl Bracket {
+impl BracketTracker {
     /// Consumes `character`, and returns true if it is inside a bracket expression. `previous` is the character before
     /// it.
-    fn is_inside(&mut self, character: char, previous: Option<char>) -> bool {
-        let Some(read_count) = self.read else {
+    fn advance_and_check_inside_brackets(&mut self, character: char, previous: Option<char>) -> bool {
+        let Some(read_count) = self.chars_read else {
             if character == '[' && !self.is_escaped {
-                self.read = Some(0);
-                self.is_named = false;
+                self.chars_read = Some(0);
+                self.is_in_named_class = false;
             }
             self.is_escaped = false;
             return false;
         };
         match character {
             '^' if read_count == 0 && previous == Some('[') => return true,
-            ':' if previous == Some('[') && read_count > 0 => self.is_named = true,
-            ']' if self.is_named => self.is_named = previous != Some(':'),
-            ']' if read_count > 0 => self.read = None,
+            ':' if previous == Some('[') && read_count > 0 => self.is_in_named_class = true,
+            ']' if self.is_in_named_class => self.is_in_named_class = previous != Some(':'),
+            ']' if read_count > 0 => self.chars_read = None,
             _ => {}
         }
-        if self.read.is_some() {
-            self.read = Some(read_count + 1);
+        if self.chars_read.is_some() {
+            self.chars_read = Some(read_count + 1);
         }
         true
     }
