@@ -113,7 +113,7 @@ impl Tally {
 }
 
 #[test]
-fn the_gate_passes_each_suggestion() {
+fn change_gate_passes_each_applied_suggestion() {
     let mut tally = Tally::default();
     let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
     let settings: Vec<Setting> = ["bounded", "baseline", "production", "cache", "resilient"]
@@ -139,7 +139,7 @@ fn the_gate_passes_each_suggestion() {
 }
 
 #[test]
-fn the_gate_passes_the_example_of_each_decision() {
+fn change_gate_passes_the_fixed_example_of_each_rule() {
     let mut tally = Tally::default();
     let settings = PROFILES.map(|profile| Setting::under(Ruleset::CURRENT, profile, None));
     for (fails, fixed) in list_examples("Fails").iter().zip(&list_examples("Fixed")) {

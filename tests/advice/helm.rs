@@ -99,14 +99,14 @@ fn follow_charts(test: &str, key: &str, folder: &Path, settings: &[Setting]) {
 }
 
 #[test]
-fn advice_holds_on_charts_of_the_known_shapes() {
+fn advised_helm_values_resolve_findings_in_fixture_charts() {
     follow_charts("law::advice_holds_on_charts", "shapes", &root().join("tests/charts/shapes"), &Setting::list());
 }
 
 #[test]
 #[ignore = "long: renders the public charts some hundred times"]
-fn advice_holds_on_the_public_charts() {
-    const TEST: &str = "law::advice_holds_on_the_public_charts";
+fn advised_helm_values_resolve_findings_in_public_charts() {
+    const TEST: &str = "law::advised_helm_values_resolve_findings_in_public_charts";
     let Some(charts) = std::env::var_os("PLIMSOLL_CHARTS") else {
         return left_out(TEST, "PLIMSOLL_CHARTS names no folder of unpacked charts");
     };

@@ -12,7 +12,7 @@ use super::control_plane::programs::client;
 use super::inputs::root;
 use super::left_out::left_out;
 
-const TEST: &str = "fix::law::invented_chart::each_command_uses_the_entry";
+const TEST: &str = "fix::law::invented_chart::chart_table_entry_is_used_by_init_check_fix_size_and_generate";
 const COMMAND: &str = "PLIMSOLL_TEST_COMMAND";
 
 /// Returns all that a command prints.
@@ -40,7 +40,7 @@ fn pull_chart(folder: &Path) {
 }
 
 #[test]
-fn each_command_uses_the_entry() {
+fn chart_table_entry_is_used_by_init_check_fix_size_and_generate() {
     if let Ok(command) = env::var(COMMAND) {
         crate::cli::run_with_arguments(["plimsoll"].into_iter().chain(command.split(' ')).map(Into::into).collect());
         return;

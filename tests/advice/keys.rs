@@ -62,7 +62,7 @@ impl Reason {
 }
 
 #[test]
-fn a_key_needs_a_proof_or_a_reason() {
+fn chart_key_must_be_set_by_tested_advice_or_have_an_exemption() {
     let reason =
         |key: &str| Reason { why: "why".to_owned(), charts: vec!["Harbor".to_owned()], keys: vec![key.into()] };
     let mut proved = ProvedKeys::default();

@@ -57,7 +57,7 @@ fn follow_manifests(test: &str, is_whole: bool) {
 }
 
 #[test]
-fn a_sample_has_as_many_different_settings_as_it_asks_for() {
+fn sample_returns_the_requested_number_of_distinct_settings() {
     let settings = Setting::list();
     for (index, count) in (0..40).flat_map(|index| [1, 4, settings.len()].map(|count| (index, count))) {
         let names: BTreeSet<&str> = sample(&settings, index, count).map(|setting| setting.name.as_str()).collect();
@@ -66,13 +66,13 @@ fn a_sample_has_as_many_different_settings_as_it_asks_for() {
 }
 
 #[test]
-fn each_kind_of_advice_for_manifests_holds() {
+fn manifest_advice_resolves_findings_under_sampled_settings() {
     follow_manifests("law::each_kind_of_advice_for_manifests", false);
 }
 
 #[test]
 #[ignore = "long: every fixture under every profile and purpose"]
-fn all_advice_for_manifests_holds() {
+fn manifest_advice_resolves_findings_under_all_settings() {
     follow_manifests("law::all_advice_for_manifests", true);
 }
 

@@ -52,7 +52,7 @@ fn find_server(test: &str) -> Option<PathBuf> {
 }
 
 #[test]
-fn keys_survive_a_new_append_only_file_only_after_the_precaution() {
+fn enabling_aof_keeps_keys_only_after_the_advised_command() {
     let Some(program) = find_server("law::keys_survive") else { return };
     let advice = Precaution::TurnOnAof.format_instruction(false);
     let command: Vec<&str> = advice.split('`').nth(1).unwrap().split(' ').collect();

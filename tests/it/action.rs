@@ -92,7 +92,7 @@ impl<'a> Job<'a> {
 }
 
 #[test]
-fn a_release_replaces_the_build_only_with_its_tag_platform_and_digest() {
+fn action_uses_release_binary_only_if_tag_platform_and_digest_match() {
     let release = Release::publish();
     let job = Job::new(&release, TAG, "Linux");
     job.step("find").done();

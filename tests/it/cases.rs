@@ -81,14 +81,14 @@ fn container(object: &Value) -> &Value {
 }
 
 #[test]
-fn starts_are_followed_as_far_as_they_are_certain() {
+fn init_container_config_is_followed_and_an_endless_watcher_is_ignored() {
     finds("start/init-fills-new-volume", "maxmemory-above-ratio", "maxmemory 900mb is above 0.75 of the memory limit");
     does_not_find("start/watches-for-ever", "memory-limit-missing");
     does_not_find("start/watches-for-ever", "unknown-fact");
 }
 
 #[test]
-fn a_first_limit_holds_the_maxmemory_that_the_user_wrote() {
+fn first_limit_is_sized_for_the_users_maxmemory() {
     finds(
         "limit-below-maxmemory",
         "memory-limit-missing",
@@ -100,7 +100,7 @@ fn a_first_limit_holds_the_maxmemory_that_the_user_wrote() {
 }
 
 #[test]
-fn no_limit_is_put_onto_a_maxmemory_that_can_not_be_seen() {
+fn first_limit_is_withheld_if_maxmemory_is_unknown() {
     finds("limit-onto-unknown-maxmemory", "memory-limit-missing", "and above any maxmemory that it has");
     let (object, _) = case("baseline", "limit-onto-unknown-maxmemory");
     let (stored, warnings) = created("baseline", "limit-onto-unknown-maxmemory");
@@ -109,7 +109,7 @@ fn no_limit_is_put_onto_a_maxmemory_that_can_not_be_seen() {
 }
 
 #[test]
-fn a_server_over_the_claim_of_another_is_told_as_admission_treats_it() {
+fn deployment_on_a_bound_pvc_gets_no_first_limit_in_check_or_admission() {
     let limit = finding("baseline", "deployment-over-bound-claim", "memory-limit-missing").unwrap();
     assert_eq!(limit.action, Action::Warn);
     let (object, _) = case("baseline", "deployment-over-bound-claim");
@@ -118,7 +118,7 @@ fn a_server_over_the_claim_of_another_is_told_as_admission_treats_it() {
 }
 
 #[test]
-fn a_request_that_the_start_reads_is_left_to_people() {
+fn request_read_through_resource_field_ref_is_not_patched() {
     finds("request-is-maxmemory", "memory-request-below-limit", "a resourceFieldRef passes the request");
     let (object, _) = case("baseline", "request-is-maxmemory");
     let (stored, _) = created("baseline", "request-is-maxmemory");
@@ -126,12 +126,12 @@ fn a_request_that_the_start_reads_is_left_to_people() {
 }
 
 #[test]
-fn a_service_whose_address_the_start_reads_keeps_it() {
+fn headless_finding_notes_that_pods_read_the_service_host_variable() {
     finds("variable-of-service", "governing-service-not-headless", "gives its Pods $CART_SERVICE_HOST");
 }
 
 #[test]
-fn a_raised_limit_with_the_old_maxmemory_is_told_on_the_update() {
+fn raised_limit_with_unchanged_maxmemory_warns_on_update() {
     let mut namespace = namespace_under("baseline");
     let [before, after, _] = <[Value; 3]>::try_from(objects("limit-raised-maxmemory-left")).unwrap();
     let before = Arc::new(before);
@@ -142,14 +142,14 @@ fn a_raised_limit_with_the_old_maxmemory_is_told_on_the_update() {
 }
 
 #[test]
-fn a_maxmemory_that_leaves_no_room_is_high() {
+fn maxmemory_at_or_near_the_limit_has_high_severity() {
     finds("maxmemory-is-limit", "maxmemory-above-ratio", "high maxmemory-above-ratio: container redis: maxmemory 36gb");
     finds("maxmemory-close-to-limit", "maxmemory-above-ratio", "high maxmemory-above-ratio");
     finds("maxmemory-close-to-limit", "memory-request-below-limit", "512Mi is below the limit 768Mi");
 }
 
 #[test]
-fn a_limit_of_the_whole_pod_is_a_limit() {
+fn pod_level_memory_limit_counts_as_a_limit() {
     for rule in
         ["memory-limit-missing", "memory-request-missing", "memory-request-below-limit", "maxmemory-above-ratio"]
     {
@@ -171,7 +171,7 @@ fn a_limit_of_the_whole_pod_is_a_limit() {
 
 /// A Pod whose memory changes in place is judged by the Pod's limit too.
 #[test]
-fn a_resize_of_the_whole_pod_is_judged() {
+fn pod_level_resize_is_validated_and_not_patched() {
     let (object, mut namespace) = case("baseline", "pod-level-limit");
     let spec = object["spec"]["template"]["spec"].clone();
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "podlevel-0", "namespace": "web"}, "spec": spec});
@@ -193,7 +193,7 @@ fn a_resize_of_the_whole_pod_is_judged() {
 }
 
 #[test]
-fn a_cache_that_is_given_a_maxmemory_is_given_a_policy_or_told() {
+fn derived_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let (stored, _) = created("cache", "cache-without-policy");
     let args = ["--save", "", "--appendonly", "no", "--maxmemory", "768mb", "--maxmemory-policy", "allkeys-lru"];
     assert_eq!(container(&stored)["args"], json!(args));
@@ -210,7 +210,7 @@ fn a_cache_that_is_given_a_maxmemory_is_given_a_policy_or_told() {
 }
 
 #[test]
-fn an_option_is_certain_behind_a_file_that_can_not_be_seen() {
+fn option_after_an_unreadable_config_file_is_still_known() {
     let says = "high maxmemory-above-ratio: container redis: maxmemory 1gb is above 0.75 of the memory limit 1Gi";
     finds("unseen-file-before-options", "maxmemory-above-ratio", says);
     does_not_find("unseen-file-before-options", "maxmemory-missing");
@@ -218,7 +218,7 @@ fn an_option_is_certain_behind_a_file_that_can_not_be_seen() {
 }
 
 #[test]
-fn a_limit_that_is_no_quantity_is_not_missing() {
+fn invalid_limit_quantity_is_reported_as_invalid_not_missing() {
     let says = "memory limit \"1GB\" is not a Kubernetes quantity; set resources.limits.memory to 1Gi";
     finds("limit-1gb", "memory-quantity-invalid", says);
     for rule in ["memory-limit-missing", "memory-request-missing"] {
@@ -230,7 +230,7 @@ fn a_limit_that_is_no_quantity_is_not_missing() {
 
 /// Whether a LimitRange of the namespace gives a limit is not known while LimitRanges can't be listed.
 #[test]
-fn a_limit_that_a_limit_range_may_give_is_not_missing() {
+fn limit_is_unknown_not_missing_if_limit_ranges_are_unreadable() {
     let (mut object, mut namespace) = case("production", "args");
     object["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "1Gi"}});
     let ranges = Lookup::All(Kind::find("", "LimitRange").unwrap(), "shop".to_owned());
@@ -243,7 +243,7 @@ fn a_limit_that_a_limit_range_may_give_is_not_missing() {
 }
 
 #[test]
-fn an_option_with_an_equals_sign_is_refused_and_not_mended() {
+fn option_with_an_equals_sign_is_reported_and_not_patched() {
     finds("equals", "config-not-accepted", "redis-server refuses maxmemory: write it and its value as two words");
     does_not_find("equals", "maxmemory-missing");
     let (object, _) = case("baseline", "equals");
@@ -263,7 +263,7 @@ fn an_owned_option_moves_into_the_script_that_replaces_args() {
 
 /// The review of a rollout of a Redis older than we are, as an API server sent it; another webhook follows.
 #[test]
-fn a_rollout_that_is_asked_about_again_keeps_its_mark() {
+fn reinvoked_mutation_of_a_rollout_keeps_its_mark() {
     let text = include_str!("../fixtures/cases/rollout-older-than-us.json");
     let review: Value = serde_json::from_str(text).unwrap();
     let (object, old) = (&review["request"]["object"], Arc::new(review["request"]["oldObject"].clone()));
@@ -278,7 +278,7 @@ fn a_rollout_that_is_asked_about_again_keeps_its_mark() {
 
 /// What an update to another image leaves of ours, where it sends the stored object with the image changed.
 #[test]
-fn what_was_ours_goes_with_the_server_that_it_was_for() {
+fn owned_options_are_removed_when_the_image_is_no_longer_a_known_redis() {
     for image in ["docker.dragonflydb.io/dragonflydb/dragonfly", "registry.example/team/redis:2024.3", "nginx"] {
         let (object, mut namespace) = case("cache", "image-changes");
         let (stored, _) = namespace.apply(&object, None);

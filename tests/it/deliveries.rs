@@ -26,7 +26,7 @@ fn findings_of<'a>(report: &'a Value, rule: &str) -> Vec<&'a Value> {
 }
 
 #[test]
-fn each_cause_gets_its_maxmemory_and_says_what_it_assumed() {
+fn complex_start_scripts_get_a_maxmemory_fix_that_states_its_assumptions() {
     for (name, place, assumption) in [
         ("ha-1-regex-spends-budget", "to args", None),
         ("ha-2-eval-of-indexed-name", "to args", None),
@@ -60,7 +60,7 @@ fn each_cause_gets_its_maxmemory_and_says_what_it_assumed() {
 }
 
 #[test]
-fn nothing_is_denied_on_an_assumption() {
+fn finding_based_on_an_assumption_warns_instead_of_denying() {
     let production = file_with_only("production", &["maxmemory-above-ratio"]);
     let custom = policy_file(
         "small-maxmemory",
@@ -81,7 +81,7 @@ fn nothing_is_denied_on_an_assumption() {
 }
 
 #[test]
-fn servers_side_by_side_get_no_share_of_one_limit() {
+fn multiple_servers_in_one_container_get_no_maxmemory_patch() {
     for script in
         ["redis-server & redis-server --port 6380; wait", "for p in 1 2; do redis-server --port $p & done; wait"]
     {
@@ -96,7 +96,7 @@ fn servers_side_by_side_get_no_share_of_one_limit() {
 }
 
 #[test]
-fn an_option_in_a_script_is_ours_until_the_user_sets_one() {
+fn maxmemory_in_an_inline_script_is_owned_until_the_user_sets_it() {
     let with = |limit: &str, options: &str| {
         let text = text_of(&case("inline-without-file")).replace("512Mi", limit);
         documents(&text.replace("$REDIS_PASSWORD'", &format!("$REDIS_PASSWORD{options}'"))).remove(0)
@@ -130,8 +130,8 @@ fn an_option_in_a_script_is_ours_until_the_user_sets_one() {
 }
 
 #[test]
-fn public_charts_are_read_as_their_truth_says() {
-    let releases = rendered_charts("public_charts_are_read_as_their_truth_says");
+fn maxmemory_of_public_charts_matches_truth_json() {
+    let releases = rendered_charts("maxmemory_of_public_charts_matches_truth_json");
     let Some(first) = releases.first() else { return };
     let truths = fs::read_to_string(root().join(first.path.with_file_name("truth.json"))).unwrap();
     let truths: Value = serde_json::from_str(&truths).unwrap();
@@ -159,8 +159,8 @@ fn public_charts_are_read_as_their_truth_says() {
 }
 
 #[test]
-fn production_denies_a_maxmemory_of_redis_ha_that_its_limit_does_not_hold() {
-    let releases = rendered_charts("production_denies_a_maxmemory_of_redis_ha_that_its_limit_does_not_hold");
+fn production_denies_redis_ha_with_maxmemory_above_its_limit() {
+    let releases = rendered_charts("production_denies_redis_ha_with_maxmemory_above_its_limit");
     for release in releases.iter().filter(|release| matches!(release.name.as_str(), "redis-ha" | "argocd-helm-ha")) {
         let manifests = text_of(release).replace("maxmemory 0", "maxmemory 1gb");
         let report = run(&["check", "--profile", "production"], &manifests);

@@ -49,7 +49,7 @@ fn the_image_has_the_program_and_root_certificates_and_no_root_user() {
 }
 
 #[test]
-fn the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl() {
+fn unpacked_tarball_runs_standalone_and_as_a_kubectl_plugin() {
     let folder = tempfile::tempdir().unwrap();
     run(script("tarball.py").arg(BINARY).arg(folder.path()).arg("--level=0"), "").done();
     shell(
@@ -79,14 +79,14 @@ fn the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl() {
 
     match client("kubectl-krew") {
         Ok(program) => install_with_krew(&program, folder.path(), &krew, tarball),
-        Err(why) => left_out("the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl", &why),
+        Err(why) => left_out("unpacked_tarball_runs_standalone_and_as_a_kubectl_plugin", &why),
     }
     match tool("kubectl") {
         Ok(kubectl) => {
             let version = run(Command::new(kubectl).args(["plimsoll", "--version"]).env("PATH", &unpacked), "").done();
             assert_eq!(version.trim(), concat!("plimsoll ", env!("CARGO_PKG_VERSION")));
         }
-        Err(why) => left_out("the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl", &why),
+        Err(why) => left_out("unpacked_tarball_runs_standalone_and_as_a_kubectl_plugin", &why),
     }
 }
 

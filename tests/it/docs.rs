@@ -95,7 +95,7 @@ pub(crate) fn blocks_of(path: &Path) -> Vec<Block> {
 }
 
 #[test]
-fn commands_print_what_the_pages_show() {
+fn documented_commands_print_the_documented_output() {
     let mut blocks = blocks();
     blocks.retain(|block| block.language == "console" && block.page != TUTORIAL);
     assert!(blocks.len() >= 6, "{}", blocks.len());
@@ -138,7 +138,7 @@ fn renewed(expected: &str, found: &str) -> String {
 }
 
 #[test]
-fn a_renewed_block_leaves_out_what_it_left_out() {
+fn regenerated_output_block_keeps_its_ellipses() {
     let found = "one\ntwo\nthree\nfour\nfive\n";
     for (expected, renewed_to) in [
         ("one\n...\nfive\n", "one\n...\nfive\n"),
@@ -174,7 +174,7 @@ fn shows(found: &str, expected: &str) -> bool {
 }
 
 #[test]
-fn a_block_shows_all_but_what_it_leaves_out() {
+fn output_block_must_match_exactly_except_at_ellipses() {
     let found = "one\ntwo\nthree\nfour\n";
     for good in ["one\ntwo\nthree\nfour\n", "one\n...\n", "...\nthree\n...\n", "one\n...\nthree\nfour\n", "...\n"] {
         assert!(shows(found, good), "{good}");
@@ -185,7 +185,7 @@ fn a_block_shows_all_but_what_it_leaves_out() {
 }
 
 #[test]
-fn manifests_and_policies_can_be_read() {
+fn documented_manifests_and_policies_parse() {
     let (mut policies, mut objects) = (0, 0);
     for Block { page, line, language, text } in blocks() {
         let place = format!("{page}:{line}");
@@ -208,7 +208,7 @@ fn manifests_and_policies_can_be_read() {
 
 /// A reader may apply them all: none may clash with another, or weaken the installation.
 #[test]
-fn the_policies_of_the_manual_work_together() {
+fn documented_policies_neither_conflict_nor_weaken_the_profile() {
     let mut examples = blocks();
     examples.retain(|block| block.language == "yaml" && block.text.contains("kind: RedisPolicy\n"));
     let policies = examples.into_iter().map(|block| block.text).collect::<Vec<_>>().join("---\n");
@@ -225,7 +225,7 @@ fn the_policies_of_the_manual_work_together() {
 }
 
 #[test]
-fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
+fn documented_dump_command_includes_every_audited_kind() {
     let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
     let command = page.lines().find(|line| line.ends_with("> dump.yaml")).unwrap();
     let named: Vec<&str> = command.split([' ', ',']).collect();
@@ -257,7 +257,7 @@ fn anchors(page: &Path) -> Vec<String> {
 
 /// Links within the project lead to a file, and to a heading in it.
 #[test]
-fn links_lead_somewhere() {
+fn relative_links_and_anchors_resolve() {
     let mut broken = Vec::new();
     for page in FOLDERS.iter().flat_map(|folder| markdown(&root().join(folder))) {
         let text = fs::read_to_string(&page).unwrap();
@@ -284,7 +284,7 @@ fn the_index_lists_all_pages() {
 
 /// Messages, help texts and comments name pages by their path.
 #[test]
-fn the_pages_that_code_names_exist() {
+fn doc_paths_referenced_in_code_exist() {
     let path = regex::Regex::new(r"(?:^|[\s(`\x22])((?:docs|deploy|certs)/[a-zA-Z/-]+\.md)").unwrap();
     let mut due: Vec<PathBuf> = ["src", "deploy", "certs", "Makefile"].map(|name| root().join(name)).into();
     let mut named = 0;
@@ -308,7 +308,7 @@ fn help_note<'a>(option: &'a str, start: &str) -> &'a str {
 }
 
 #[test]
-fn the_serve_page_has_the_flags_variables_and_defaults_of_the_help() {
+fn serve_reference_matches_the_flags_env_vars_and_defaults_in_help() {
     let help = crate::support::command::plimsoll(&["serve", "--help"]).out;
     let mut options = Vec::new();
     for option in help.split("\n      --").skip(1) {

@@ -66,7 +66,7 @@ fn sclorg_with_own_file() -> (Value, Namespace) {
 }
 
 #[test]
-fn each_image_gets_maxmemory_where_it_reads_it() {
+fn maxmemory_is_set_in_the_args_or_variable_that_each_image_reads() {
     let flags = |name: &str| json!({"name": name, "value": "--maxmemory 384mb"});
     for (name, at, expected) in [
         ("image-harbor", "/args", json!(["redis-server", "/etc/redis.conf", "--maxmemory", "384mb"])),
@@ -81,7 +81,7 @@ fn each_image_gets_maxmemory_where_it_reads_it() {
 }
 
 #[test]
-fn harbors_command_is_kept_with_our_directives_and_leaves_with_them() {
+fn harbor_default_command_is_added_and_removed_with_owned_directives() {
     // The profile adds two directives.
     let (object, mut namespace) = case("image-harbor", "cache", &MAXMEMORY_RULES);
     let (stored, _) = namespace.apply(&object, None);
@@ -107,7 +107,7 @@ fn harbors_command_is_kept_with_our_directives_and_leaves_with_them() {
 }
 
 #[test]
-fn a_command_that_the_user_repeats_stays_the_users() {
+fn user_written_default_command_is_kept_when_owned_directives_are_removed() {
     let (object, mut namespace) = case("image-harbor", "baseline", &MAXMEMORY_RULES);
     let object = with(&object, "args", json!(["redis-server", "/etc/redis.conf"]));
     let (stored, _) = namespace.apply(&object, None);
@@ -116,7 +116,7 @@ fn a_command_that_the_user_repeats_stays_the_users() {
 }
 
 #[test]
-fn sclorgs_image_is_a_server_whose_own_file_is_not_seen() {
+fn sclorg_image_is_checked_as_a_server_but_not_patched() {
     let (object, mut namespace) = case("image-sclorg", "baseline", &MAXMEMORY_RULES);
     let workload = Workload::read(&object, &namespace.snapshot).unwrap();
     assert_eq!(workload.containers[0].role, Role::Server);
@@ -127,9 +127,9 @@ fn sclorgs_image_is_a_server_whose_own_file_is_not_seen() {
 
 /// A real server gets the file and then the stored words, as the images give them.
 #[test]
-fn a_real_server_takes_the_patched_words() {
+fn real_server_accepts_the_patched_arguments() {
     if std::process::Command::new("redis-server").arg("--version").output().is_err() {
-        return left_out("a_real_server_takes_the_patched_words", "no redis-server is installed");
+        return left_out("real_server_accepts_the_patched_arguments", "no redis-server is installed");
     }
     for ((object, mut namespace), command, own_options) in [
         (case("image-harbor", "baseline", &MAXMEMORY_RULES), &["redis-server", "/etc/redis.conf"][..], &[][..]),
@@ -145,7 +145,7 @@ fn a_real_server_takes_the_patched_words() {
 }
 
 #[test]
-fn data_go_where_the_image_puts_them() {
+fn data_directory_and_persistence_follow_the_image() {
     let rules = ["dir-off-volume", "storage-ephemeral"];
     for (name, directory, persistence, found) in [
         ("stack-wrapper-overrides-dir", "/var/lib/redis-stack", "both", &["dir-off-volume"][..]),
@@ -162,7 +162,7 @@ fn data_go_where_the_image_puts_them() {
 }
 
 #[test]
-fn the_limit_of_a_probes_script_is_raised_under_any_name() {
+fn probe_script_timeout_is_raised_whatever_the_script_name() {
     let (object, mut namespace) = case("vendored-health-script-timeout", "baseline", &["probe-timeout-short"]);
     let (stored, verdict) = namespace.apply(&object, None);
     assert_eq!(container(&stored)["readinessProbe"]["exec"]["command"][2], "/health/ready.sh 5");
@@ -182,7 +182,7 @@ fn images_like(like: &str) -> String {
 }
 
 #[test]
-fn a_private_image_is_patched_as_the_image_that_it_is_like() {
+fn private_image_is_patched_like_the_image_it_is_mapped_to() {
     for (like, field, expected) in [
         ("redis", "args", json!(["--maxmemory", "384mb"])),
         ("bitnami/redis", "env", json!([{"name": "REDIS_EXTRA_FLAGS", "value": "--maxmemory 384mb"}])),
@@ -201,7 +201,7 @@ fn a_private_image_is_patched_as_the_image_that_it_is_like() {
 }
 
 #[test]
-fn only_the_policy_that_holds_says_what_an_image_is_like() {
+fn image_mapping_comes_only_from_the_effective_policy() {
     let (object, mut namespace) = case("image-private", "baseline", &MAXMEMORY_RULES);
     let policy = |name: &str, spec: &str| {
         (
@@ -223,7 +223,7 @@ fn only_the_policy_that_holds_says_what_an_image_is_like() {
 }
 
 #[test]
-fn what_an_image_is_like_is_never_an_exemption() {
+fn image_mapping_never_exempts_a_workload_from_denial() {
     let (object, mut namespace) = case("image-private", "production", &MAXMEMORY_RULES);
     let object = with(&object, "args", json!(["--maxmemory", "1gb"]));
     for image in ["registry.example.com/team/redis:7.4", "redis:7.4"] {
@@ -250,7 +250,7 @@ fn check_and_audit_read_the_images_of_a_policy() {
 }
 
 #[test]
-fn a_wrong_entry_is_refused_with_its_place() {
+fn invalid_image_mapping_is_rejected_with_its_field_path() {
     let policy = only("baseline", &[], "images:\n  - {match: 'registry.example.com/*', like: nginx}");
     let answer = piped(&["policy", "check", "-"], policy);
     assert_ne!(answer.code, 0);

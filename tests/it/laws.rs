@@ -104,7 +104,7 @@ fn is_pod(object: &Value) -> bool {
 }
 
 #[test]
-fn patching_twice_is_patching_once() {
+fn mutation_is_idempotent() {
     for_each_workload("production", |name, namespace, object| {
         let (stored, _) = namespace.apply(object, None);
         let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, None));
@@ -113,7 +113,7 @@ fn patching_twice_is_patching_once() {
 }
 
 #[test]
-fn the_values_of_resilient_are_written_once_and_found_again() {
+fn mutation_is_idempotent_under_the_resilient_profile() {
     for_each_workload("resilient", |name, namespace, object| {
         let (stored, _) = namespace.apply(object, None);
         let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, None));
@@ -125,7 +125,7 @@ fn the_values_of_resilient_are_written_once_and_found_again() {
 }
 
 #[test]
-fn nothing_that_could_be_fixed_safely_is_left() {
+fn mutation_leaves_no_finding_with_a_safe_fix() {
     for_each_workload("baseline", |name, namespace, object| {
         if is_owned(object) {
             return;
@@ -142,7 +142,7 @@ fn nothing_that_could_be_fixed_safely_is_left() {
 }
 
 #[test]
-fn a_mutation_makes_nothing_worse() {
+fn mutation_adds_no_finding_and_worsens_none() {
     for_each_workload("baseline", |name, namespace, object| {
         let before = namespace.judge(object);
         let (stored, _) = namespace.apply(object, None);
@@ -183,7 +183,7 @@ fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
 
 /// What is said of a manifest holds when it is applied: nobody has to ask the webhook to know.
 #[test]
-fn what_check_says_is_what_both_hooks_do() {
+fn check_actions_match_the_mutating_and_validating_webhooks() {
     let spec = |rest: &str| {
         let head =
             "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: law}\nspec: {extends: production";
@@ -232,7 +232,7 @@ fn what_check_says_is_what_both_hooks_do() {
 }
 
 #[test]
-fn the_same_manifest_again_finds_the_same_object() {
+fn reapplying_a_manifest_leaves_the_stored_object_unchanged() {
     for_each_workload("production", |name, namespace, object| {
         if is_pod(object) {
             return;
@@ -252,7 +252,7 @@ fn names_claim(object: &Value) -> bool {
 }
 
 #[test]
-fn a_label_or_a_scale_is_neither_patched_nor_denied() {
+fn label_or_replica_update_is_neither_patched_nor_denied() {
     for_each_workload("production", |name, namespace, object| {
         // Never seen by us before: whatever is wrong with it, it runs.
         let stored = Arc::new(object.clone());
@@ -286,7 +286,7 @@ fn an_object_that_is_being_deleted_passes() {
 }
 
 #[test]
-fn an_image_upgrade_keeps_what_is_ours() {
+fn rollout_keeps_owned_values() {
     for_each_workload("baseline", |name, namespace, object| {
         if is_pod(object) {
             return;
@@ -306,7 +306,7 @@ fn is_checked_at_admission(rule: &str) -> bool {
 }
 
 #[test]
-fn an_owner_that_makes_nothing_changes_nothing() {
+fn config_map_owner_reference_does_not_change_the_verdict() {
     for_each_workload("production", |name, namespace, object| {
         let mut alone = object.clone();
         alone["metadata"].as_object_mut().unwrap().remove("ownerReferences");
@@ -322,7 +322,7 @@ fn an_owner_that_makes_nothing_changes_nothing() {
 }
 
 #[test]
-fn what_an_operator_owns_is_never_patched_nor_denied() {
+fn operator_owned_workload_is_never_patched_or_denied() {
     for_each_workload("production", |name, namespace, object| {
         for (owner, controller) in [("databases.spotahome.com/v1", true), ("redis.redis.opstreelabs.in/v1beta2", false)]
         {
@@ -339,7 +339,7 @@ fn what_an_operator_owns_is_never_patched_nor_denied() {
 }
 
 #[test]
-fn every_release_of_ours_has_a_workload_to_prove_the_laws_on() {
+fn every_fixture_release_has_a_workload_for_the_invariant_tests() {
     let mut proven = BTreeSet::new();
     for_each_workload("baseline", |name, _, _| {
         proven.insert(name.to_owned());

@@ -28,7 +28,7 @@ fn summarize(list: &Path, options: &[&str]) -> Ran {
 }
 
 #[test]
-fn a_test_without_its_program_fails_and_says_what_to_install() {
+fn missing_program_fails_the_test_with_an_install_hint() {
     let ran = run_without_programs(Path::new(""));
     assert!(!ran.ok && ran.stdout.contains("etcd is absent; run `make programs`"), "{}", ran.stdout);
 }
@@ -44,7 +44,7 @@ fn a_run_without_an_api_server_is_listed_and_fails_the_check() {
 }
 
 #[test]
-fn the_check_passes_only_what_is_on_the_list() {
+fn skip_check_accepts_only_allowlisted_reasons() {
     let list = tempfile::NamedTempFile::new().unwrap();
     let allowed = "LEFT OUT: a::b: ../shared/corpus is absent\nLEFT OUT: advisories: their database is out of reach\n";
     for (lines, code) in [
@@ -70,7 +70,7 @@ fn absent_public_inputs_are_mentioned_once() {
 }
 
 #[test]
-fn each_test_needs_a_suite_and_each_line_of_the_table_a_test() {
+fn suite_table_rejects_unassigned_tests_and_unused_prefixes() {
     let assign = |names: &str| {
         let code = format!(
             "import suite; print(*suite.assign([{names}], suite.read_table('quick a::\\nslow a::b')).values())"

@@ -56,7 +56,7 @@ fn workload(case: &Value) -> Workload {
 }
 
 #[test]
-fn what_is_believed_is_what_the_server_had() {
+fn modelled_maxmemory_matches_a_real_server() {
     let (cases, servers) = starts();
     let mut known = 0;
     for (name, case) in &cases {
@@ -96,7 +96,7 @@ fn read(name: &str) -> Workload {
 }
 
 #[test]
-fn manifests_of_others_are_read_right() {
+fn maxmemory_and_quorum_are_read_from_startup_script_fixtures() {
     let mb = |megabytes: u64| Some(megabytes << 20);
     for (name, maxmemory) in [
         ("arithmetic", mb(768)),
@@ -139,7 +139,7 @@ fn megabytes(case: &Value) -> Option<u64> {
 }
 
 #[test]
-fn a_script_writes_where_its_user_may() {
+fn script_writes_respect_the_security_context() {
     let script = "cp /cfg/redis.conf /etc/r.conf || exec redis-server --maxmemory 1mb; exec redis-server /etc/r.conf";
     let case = |context: Value| {
         json!({
@@ -153,7 +153,7 @@ fn a_script_writes_where_its_user_may() {
 }
 
 #[test]
-fn a_script_runs_where_its_mode_says_so() {
+fn script_execution_respects_the_file_mode() {
     let case = |mode: Value| {
         json!({
             "command": ["sh", "-c", "/cfg/set.sh; exec redis-server /pl/data/r.conf"],
@@ -169,7 +169,7 @@ fn a_script_runs_where_its_mode_says_so() {
 
 /// Neither shell scripts nor programs are taken to be where no image of Docker Hub has them, unless something installs them.
 #[test]
-fn a_program_that_the_image_lacks_may_fail() {
+fn maxmemory_is_unknown_if_the_script_needs_a_program_the_image_lacks() {
     let with = |image: &str, before: &str| {
         let script = format!("{before}envsubst < /cfg/t.conf > /pl/data/r.conf; exec redis-server /pl/data/r.conf");
         let cfg = json!({"/cfg": {"t.conf": "maxmemory 5mb"}});
@@ -187,7 +187,7 @@ fn a_program_that_the_image_lacks_may_fail() {
 
 /// What runs beside the server may change its file before it reads it, and its configuration afterwards.
 #[test]
-fn what_others_of_the_pod_change_is_unknown() {
+fn maxmemory_is_unknown_if_a_sidecar_or_probe_may_change_it() {
     let others = |script: &str, probe: &str| {
         let container = json!({
             "name": "redis", "image": "redis:7.2", "volumeMounts": [{"name": "shared", "mountPath": "/shared"}],

@@ -70,17 +70,17 @@ fn assert_same_as_resilient(releases: &[Release]) {
 }
 
 #[test]
-fn it_has_the_values_and_findings_of_resilient() {
+fn bounded_profile_has_the_same_values_and_findings_as_resilient() {
     assert_same_as_resilient(&[own_releases(), own_cases()].concat());
 }
 
 #[test]
-fn public_charts_get_the_values_and_findings_of_resilient() {
-    assert_same_as_resilient(&rendered_charts("public_charts_get_the_values_and_findings_of_resilient"));
+fn bounded_profile_matches_resilient_on_public_charts() {
+    assert_same_as_resilient(&rendered_charts("bounded_profile_matches_resilient_on_public_charts"));
 }
 
 #[test]
-fn it_denies_only_a_server_that_has_no_bound_or_can_not_work() {
+fn bounded_profile_denies_only_unbounded_memory_or_invalid_config() {
     for (change, denied) in [
         ("{}", &[][..]),
         ("args: [--appendonly, 'yes']", &[]),
@@ -96,7 +96,7 @@ fn it_denies_only_a_server_that_has_no_bound_or_can_not_work() {
 }
 
 #[test]
-fn a_server_that_may_not_start_hears_so_in_full() {
+fn bounded_profile_warns_in_full_of_a_possible_startup_failure() {
     let moving = with_server("{image: 'redis:latest', args: [--cluster-enabled, 'yes']}");
     let verdict = namespace_with("bounded", &[]).apply(&moving, None).1;
     assert_eq!(verdict.denial, None);
@@ -104,7 +104,7 @@ fn a_server_that_may_not_start_hears_so_in_full() {
 }
 
 #[test]
-fn a_recovery_is_never_refused() {
+fn bounded_profile_only_warns_for_a_workload_on_an_existing_or_restored_pvc() {
     let on_claim = without_memory_on("persistentVolumeClaim: {claimName: data}");
     let mut of_template = with_server("{resources: null, volumeMounts: [{name: data, mountPath: /data}]}");
     of_template["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
@@ -124,7 +124,7 @@ fn a_recovery_is_never_refused() {
 }
 
 #[test]
-fn a_new_server_whose_volume_only_may_hold_data_is_refused_until_it_is_adopted() {
+fn server_on_host_path_or_selector_pvc_is_denied_until_adopted() {
     let selecting = claim("data", "spec: {selector: {matchLabels: {app: cart}}}");
     for volume in ["hostPath: {path: /srv/cart}", "persistentVolumeClaim: {claimName: data}"] {
         let mut namespace = namespace_with("bounded", std::slice::from_ref(&selecting));
@@ -138,7 +138,7 @@ fn a_new_server_whose_volume_only_may_hold_data_is_refused_until_it_is_adopted()
 }
 
 #[test]
-fn a_declared_cache_is_patched_and_not_denied_for_losing_its_data() {
+fn declared_cache_gets_snapshots_disabled_and_is_not_denied() {
     let cache = edited(
         &with_server("args: [--requirepass, only-an-example]"),
         "metadata: {annotations: {plimsoll.dev/purpose: cache}}",

@@ -41,7 +41,7 @@ fn readers(count: usize) -> Seen<Vec<Arc<Value>>> {
 }
 
 #[test]
-fn servers_past_the_bound_are_unknown_and_the_others_stay_fixed() {
+fn servers_beyond_16_per_pod_are_unknown_and_the_first_16_are_patched() {
     let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing"]);
     let (stored, _) = namespace.apply(&servers(20), None);
     assert_eq!(Mark::of(&stored).entries.len(), 16);
@@ -51,7 +51,7 @@ fn servers_past_the_bound_are_unknown_and_the_others_stay_fixed() {
 }
 
 #[test]
-fn workloads_that_were_not_read_are_told_of() {
+fn config_map_update_warns_of_unchecked_workloads() {
     let is_told = |verdict: &Verdict| verdict.warnings.iter().any(|warning| warning.starts_with(UNCHECKED));
     assert!(!is_told(&break_config_map(&readers(100))));
     assert!(is_told(&break_config_map(&Seen::Unknown("an answer".to_owned()))));
@@ -61,7 +61,7 @@ fn workloads_that_were_not_read_are_told_of() {
 }
 
 #[test]
-fn a_denial_lists_the_first_findings() {
+fn denial_truncates_a_long_list_of_findings() {
     let mut namespace = Namespace::with_only("production", &["config-not-accepted"]);
     let options: Vec<String> = (0..60).flat_map(|at| [format!("--no{at}"), "1".to_owned()]).collect();
     let set = statefulset("a").namespace("shop").image("redis:7.0.15").container("args", json!(options)).build();
@@ -70,7 +70,7 @@ fn a_denial_lists_the_first_findings() {
 }
 
 #[test]
-fn a_mark_with_more_than_we_write_is_none() {
+fn mark_with_too_many_entries_is_read_as_empty() {
     for (containers, each, read) in [(8, 8, 64), (1, 9, 0), (65, 1, 0)] {
         let mut mark = json!({"v": 1});
         for at in 0..containers * each {
@@ -82,7 +82,7 @@ fn a_mark_with_more_than_we_write_is_none() {
 }
 
 #[test]
-fn no_mark_is_written_that_could_not_be_read() {
+fn patch_is_dropped_if_its_mark_would_be_too_large() {
     let mut set = servers(1);
     let server = &mut set["spec"]["template"]["spec"]["containers"][0];
     (server["name"], server["resources"]["requests"]["memory"]) = (json!("a".repeat(70_000)), json!("1Mi"));
@@ -92,12 +92,12 @@ fn no_mark_is_written_that_could_not_be_read() {
 }
 
 #[test]
-fn a_long_quantity_is_none() {
+fn overlong_quantity_fails_to_parse() {
     assert!(Quantity::parse(&format!("{}1Gi", "0".repeat(200))).is_err());
 }
 
 #[test]
-fn long_probes_hide_nothing() {
+fn long_probes_leave_maxmemory_and_the_liveness_timeout_known() {
     let script = format!("timeout 1 redis-cli ping # {}", "x".repeat(5000));
     let set = statefulset("a").args(&["--maxmemory", "9gb"]);
     let set = set.container("livenessProbe", json!({"exec": {"command": ["sh", "-c", script]}}));
@@ -107,7 +107,7 @@ fn long_probes_hide_nothing() {
 }
 
 #[test]
-fn no_overlay_is_made_where_a_hook_was_not_searched_to_its_end() {
+fn overlay_is_skipped_if_a_lifecycle_hook_is_too_long_to_search() {
     let mut files = in_namespace(config_map("conf", "port 6379"), "shop");
     for at in 0..500 {
         files["data"][format!("s{at}.sh")] = json!(":");

@@ -74,7 +74,7 @@ fn assert_short(releases: &[Release]) {
 }
 
 #[test]
-fn our_releases_get_few_warnings_that_name_every_rule() {
+fn fixture_releases_get_few_warnings_that_name_every_rule() {
     assert_short(&own_releases());
 }
 
@@ -84,7 +84,7 @@ fn public_charts_get_few_warnings_that_name_every_rule() {
 }
 
 #[test]
-fn a_lone_server_hears_its_changes_and_costs_and_nothing_of_replicas() {
+fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
     let (mut namespace, pages) = fixture("pages");
     let warnings = ask(&mut namespace, &pages, None).warnings;
     assert!(
@@ -98,7 +98,7 @@ fn a_lone_server_hears_its_changes_and_costs_and_nothing_of_replicas() {
 }
 
 #[test]
-fn a_missing_limit_is_one_line_and_the_command_for_its_exception_runs() {
+fn missing_limit_denial_has_one_cause_and_a_working_exception_command() {
     let (mut namespace, pages) = fixture("pages");
     let denial = ask(&mut namespace, &with_server(&pages, "resources: null"), None).denial;
     let [cause, offer] = denial.lines().collect::<Vec<_>>()[..] else { panic!("{denial}") };
@@ -111,7 +111,7 @@ fn a_missing_limit_is_one_line_and_the_command_for_its_exception_runs() {
 }
 
 #[test]
-fn a_falling_maxmemory_says_its_cost() {
+fn lowered_maxmemory_warns_of_evictions_or_refused_writes() {
     for (purpose, effect) in [("cache", "evicts keys"), ("null", "refuses every write")] {
         let (mut namespace, cart) = fixture("cart");
         let cart = edited(&cart, &format!("metadata: {{annotations: {{plimsoll.dev/purpose: {purpose}}}}}"));
@@ -130,7 +130,7 @@ fn a_falling_maxmemory_says_its_cost() {
 }
 
 #[test]
-fn the_gap_of_opstree_is_told_until_the_file_has_a_maxmemory() {
+fn opstree_no_maxmemory_warning_ends_once_its_config_map_sets_one() {
     let (mut namespace, replicated) = fixture("replicated");
     let created = ask(&mut namespace, &replicated, None);
     assert!(created.warnings.concat().contains("no maxmemory, unless you set it in additionalRedisConfig"));

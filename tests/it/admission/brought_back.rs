@@ -31,7 +31,7 @@ fn restore(namespace: &mut Namespace) -> (Value, Value) {
 }
 
 #[test]
-fn a_restored_pod_comes_back_as_it_ran() {
+fn restored_pod_is_admitted_unpatched_with_warnings() {
     let mut namespace = production();
     let (mut pod, _) = restore(&mut namespace);
     pod["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("64Mi");
@@ -52,7 +52,7 @@ fn a_restored_pod_comes_back_as_it_ran() {
 }
 
 #[test]
-fn an_exception_for_a_set_covers_its_pod() {
+fn exception_for_a_statefulset_covers_its_pod() {
     let mut namespace = production();
     let text = include_str!("../../fixtures/harm/velero-restore.policy.yaml");
     let policies = Policies::parse(&[("policy.yaml".to_owned(), text.to_owned())]).unwrap();
@@ -83,7 +83,7 @@ fn a_restored_replica_set_is_not_refused() {
 }
 
 #[test]
-fn a_restored_workload_takes_the_account_of_velero() {
+fn restore_label_exempts_a_workload_only_for_the_velero_service_account() {
     let wrong = statefulset("cart").namespace("shop").args(&["--save", "", "--maxmemory", "1gb"]);
     let labelled = wrong.clone().label("velero.io/restore-name", "nightly-1");
     let is_denied = |object: &Value, user: &str| {

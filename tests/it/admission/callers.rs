@@ -58,7 +58,7 @@ async fn ask(handle: &Handle, client: Option<&Identity>) -> io::Result<StatusCod
 }
 
 #[tokio::test]
-async fn only_clients_of_the_authority_are_answered() {
+async fn client_ca_rejects_clients_without_a_certificate_from_that_ca() {
     let (ours, other) = (Identity::for_loopback(), Identity::for_loopback());
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, &ours.authority).unwrap();

@@ -37,7 +37,7 @@ fn append(config_map: &mut Value, key: &str, line: &str) {
 }
 
 #[test]
-fn a_denial_names_the_key_that_the_value_comes_from() {
+fn denial_names_the_helm_key_that_sets_maxmemory() {
     let denial = |release: &[Value; 3]| create("production", release).denial.unwrap();
     for (file, key) in [("master.conf", "master.configuration"), ("redis.conf", "commonConfiguration")] {
         let mut release = release();
@@ -54,7 +54,7 @@ fn a_denial_names_the_key_that_the_value_comes_from() {
 }
 
 #[test]
-fn a_running_server_is_told_the_values_and_why_nothing_is_done() {
+fn running_server_warning_names_helm_values_and_why_the_fix_is_withheld() {
     let release = release();
     let stored = Arc::new(release[2].clone());
     let told = namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings.join("\n");
@@ -67,7 +67,7 @@ fn a_running_server_is_told_the_values_and_why_nothing_is_done() {
 }
 
 #[test]
-fn a_config_map_of_the_users_own_is_not_called_a_value() {
+fn denial_names_no_helm_key_for_a_config_map_outside_the_chart() {
     let mut release = release();
     append(&mut release[1], "master.conf", "maxmemory 960mb");
     release[1]["metadata"]["name"] = json!("tuned");
@@ -114,7 +114,7 @@ fn check_names_the_values_of_public_charts() {
 }
 
 #[test]
-fn facts_of_one_cause_are_one_finding() {
+fn unknown_facts_with_the_same_cause_are_merged_into_one_finding() {
     let set = statefulset("cart").args(&["/conf/redis.conf"]);
     let set = set.volume("conf", "/conf", json!({"secret": {"secretName": "cart"}})).build_as("Deployment");
     let checked = piped(&["check", "-o", "json", "-"], set.to_string()).json();

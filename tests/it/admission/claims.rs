@@ -65,7 +65,7 @@ fn told(namespace: &mut Namespace, new: &Arc<Value>, old: Option<&Arc<Value>>) -
 }
 
 #[test]
-fn a_claim_too_small_for_the_redis_that_mounts_it_is_warned_of() {
+fn pvc_too_small_for_its_redis_gets_a_warning_under_production() {
     let mut production = namespace("production", &[deployment()]);
     assert_eq!(told(&mut production, &claim("redis-data", "1Gi"), None), [SMALL]);
     assert_eq!(told(&mut production, &claim("redis-data", "2Gi"), None), [""; 0]);
@@ -76,7 +76,7 @@ fn a_claim_too_small_for_the_redis_that_mounts_it_is_warned_of() {
 }
 
 #[test]
-fn no_policy_may_deny_a_claim() {
+fn pvc_only_gets_a_warning_even_if_the_policy_says_deny() {
     let mut namespace = namespace("production", &[deployment()]);
     let policy = only("baseline", &RULES, "").replace("  rules:\n", "  rules:\n    volume-too-small: deny\n");
     namespace.policies = Policies::parse(&[("strict.yaml".into(), policy)]).unwrap();
@@ -84,7 +84,7 @@ fn no_policy_may_deny_a_claim() {
 }
 
 #[test]
-fn a_claim_of_others_is_silent() {
+fn pvc_not_mounted_by_redis_gets_no_warning_or_extra_lookup() {
     let mut web = deployment();
     web["spec"]["template"]["spec"]["containers"][0]["name"] = json!("web");
     web["spec"]["template"]["spec"]["containers"][0]["image"] = json!("nginx:1.27");
@@ -105,7 +105,7 @@ fn a_claim_of_others_is_silent() {
 }
 
 #[test]
-fn the_ratchet_holds_for_a_claim_that_grows_or_stays() {
+fn pvc_update_warns_only_if_the_size_shrinks() {
     let mut namespace = namespace("production", &[deployment()]);
     let old = claim("redis-data", "512Mi");
     assert_eq!(told(&mut namespace, &claim("redis-data", "1Gi"), Some(&old)), [""; 0], "better, if not enough");
@@ -119,7 +119,7 @@ fn the_ratchet_holds_for_a_claim_that_grows_or_stays() {
 }
 
 #[test]
-fn a_claim_that_its_set_makes_says_nothing_new() {
+fn statefulset_pvc_warns_only_if_smaller_than_its_template() {
     assert_eq!(told(&mut namespace("production", &[set("1Gi")]), &claim("redis-cart-0", "1Gi"), None), [""; 0]);
     assert_eq!(told(&mut namespace("production", &[set("2Gi")]), &claim("redis-cart-0", "2Gi"), None), [""; 0]);
     // Made by hand before the set could.
@@ -137,7 +137,7 @@ fn a_claim_that_its_set_makes_says_nothing_new() {
 }
 
 #[test]
-fn a_rollout_onto_the_claim_is_told_when_the_claim_comes() {
+fn pvc_create_warns_of_a_rolling_deployment_that_mounts_it() {
     let mut rolling = deployment();
     rolling["spec"].as_object_mut().unwrap().remove("strategy");
     let told = told(&mut namespace("baseline", &[rolling]), &claim("redis-data", "2Gi"), None);
@@ -148,7 +148,7 @@ fn a_rollout_onto_the_claim_is_told_when_the_claim_comes() {
 }
 
 #[test]
-fn a_workload_is_judged_by_the_claim_that_is_stored() {
+fn workload_storage_is_checked_against_the_stored_pvc() {
     let mut namespace = namespace("production", &[]);
     let (_, verdict) = namespace.apply(&deployment(), None);
     let unseen = "unknown-fact: cannot determine storage: PersistentVolumeClaim shop/redis-data does not exist (yet)";
@@ -168,7 +168,7 @@ fn a_workload_is_judged_by_the_claim_that_is_stored() {
 }
 
 #[test]
-fn an_ephemeral_claim_is_found_where_it_is_written() {
+fn ephemeral_volume_finding_points_at_its_storage_request() {
     let spec = json!({"resources": {"requests": {"storage": "1Mi"}}});
     let set = statefulset("a").args(&["--maxmemory", "512mb", "--appendonly", "yes"]);
     let set = set.volume("tmp", "/tmp", json!({"emptyDir": {}}));

@@ -40,7 +40,7 @@ fn text(config_map: &Value) -> &str {
 
 /// At the workload's own CREATE nothing can be written into a ConfigMap: a human is told what to write where.
 #[test]
-fn whoever_is_denied_is_told_the_config_map_and_not_the_args() {
+fn missing_maxmemory_denial_names_the_config_map_to_edit() {
     for delivery in ["delivery: configmap", "delivery: deny"] {
         let mut namespace = namespace(delivery);
         namespace.snapshot.insert_object(Arc::new(conf("appendonly no")));
@@ -51,7 +51,7 @@ fn whoever_is_denied_is_told_the_config_map_and_not_the_args() {
 }
 
 #[test]
-fn a_cache_gets_its_policy_with_its_maxmemory() {
+fn cache_config_map_gets_maxmemory_and_an_eviction_policy() {
     let rules = ["maxmemory-missing", "maxmemory-policy-missing"];
     let policies = policies_with_only("cache", &rules, "delivery: configmap");
     let mut namespace = Namespace { policies, ..Namespace::with_all_rules("baseline") };
@@ -65,7 +65,7 @@ fn a_cache_gets_its_policy_with_its_maxmemory() {
 }
 
 #[test]
-fn the_config_map_of_one_known_workload_gets_the_line() {
+fn config_map_read_by_a_single_workload_gets_maxmemory_and_a_mark() {
     let mut namespace = namespace("delivery: configmap");
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
@@ -79,7 +79,7 @@ fn the_config_map_of_one_known_workload_gets_the_line() {
 }
 
 #[test]
-fn the_line_follows_the_limit_and_waits_while_the_user_has_a_maxmemory() {
+fn config_map_maxmemory_follows_the_limit_and_yields_to_the_users_value() {
     let mut namespace = namespace("delivery: configmap");
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
@@ -95,7 +95,7 @@ fn the_line_follows_the_limit_and_waits_while_the_user_has_a_maxmemory() {
 }
 
 #[test]
-fn a_rollout_is_denied_that_would_replace_the_line_with_one_above_the_limit() {
+fn rollout_is_denied_if_the_config_map_maxmemory_exceeds_the_limit() {
     let policies =
         policies_with_only("production", &["maxmemory-missing", "maxmemory-above-ratio"], "delivery: configmap");
     let mut namespace = Namespace { policies, ..Namespace::with_all_rules("baseline") };
@@ -110,7 +110,7 @@ fn a_rollout_is_denied_that_would_replace_the_line_with_one_above_the_limit() {
 }
 
 #[test]
-fn the_line_survives_a_missed_mutation_and_a_lower_mode() {
+fn config_map_maxmemory_survives_a_missed_mutation_and_warn_mode() {
     let mut enforcing = namespace("delivery: configmap");
     stands(&mut enforcing, &[set("cache", "1Gi")]);
     let (stored, _) = enforcing.apply(&conf("appendonly no"), None);
@@ -127,7 +127,7 @@ fn the_line_survives_a_missed_mutation_and_a_lower_mode() {
 }
 
 #[test]
-fn a_workload_that_is_not_seen_keeps_what_stood() {
+fn config_map_keeps_its_maxmemory_if_workloads_cannot_be_listed() {
     let mut namespace = namespace("delivery: configmap");
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
@@ -137,7 +137,7 @@ fn a_workload_that_is_not_seen_keeps_what_stood() {
 }
 
 #[test]
-fn nothing_is_written_into_what_others_read_or_what_runs() {
+fn config_map_is_not_patched_if_shared_in_use_or_under_auto_delivery() {
     let users = conf("appendonly no");
     let mut shared = namespace("delivery: configmap");
     stands(&mut shared, &[set("cache", "1Gi"), set("other", "1Gi")]);
@@ -156,7 +156,7 @@ fn nothing_is_written_into_what_others_read_or_what_runs() {
 }
 
 #[test]
-fn a_workload_itself_then_follows_otherwise() {
+fn workload_is_denied_unpatched_under_configmap_or_deny_delivery() {
     for delivery in ["configmap", "deny"] {
         let mut namespace = namespace(&format!("delivery: {delivery}"));
         namespace.snapshot.insert_object(Arc::new(conf("appendonly no")));
@@ -167,7 +167,7 @@ fn a_workload_itself_then_follows_otherwise() {
 }
 
 #[test]
-fn a_wrong_line_is_denied_once_for_all_workloads_that_read_it() {
+fn invalid_config_map_gets_one_denial_line_for_all_its_workloads() {
     let mut namespace = Namespace::with_all_rules("production");
     let sets: Vec<Value> = (0..52).map(|number| set(&format!("cache-{number}"), "1Gi")).collect();
     stands(&mut namespace, &sets);

@@ -118,7 +118,7 @@ impl Life {
 }
 
 #[test]
-fn no_rollout_follows_a_default_that_fell_or_is_gone() {
+fn owned_limit_is_kept_when_the_limit_range_default_falls_or_is_removed() {
     for entry in [default_of("1Gi"), default_of("256Mi"), json!({"type": "Container"})] {
         for mut life in lives("baseline").chain(lives("resilient")) {
             set_range(&mut life.namespace, &entry);
@@ -133,7 +133,7 @@ fn no_rollout_follows_a_default_that_fell_or_is_gone() {
 }
 
 #[test]
-fn a_rollout_follows_a_default_that_rose() {
+fn owned_limit_follows_a_raised_limit_range_default_at_the_next_rollout() {
     for by_edit in [true, false] {
         for mut life in lives("baseline") {
             set_range(&mut life.namespace, &default_of("2Gi"));
@@ -145,7 +145,7 @@ fn a_rollout_follows_a_default_that_rose() {
 }
 
 #[test]
-fn a_request_of_an_earlier_release_gets_its_limit_at_the_next_rollout() {
+fn request_owned_by_an_older_release_gets_a_limit_at_the_next_rollout() {
     for (default, mode, by_edit) in [
         ("1Gi", "enforce", true),
         ("1Gi", "enforce", false),
@@ -166,7 +166,7 @@ fn a_request_of_an_earlier_release_gets_its_limit_at_the_next_rollout() {
 }
 
 #[test]
-fn the_users_own_limit_replaces_it() {
+fn user_limit_replaces_the_owned_default_limit() {
     for mut life in lives("baseline") {
         life.subject.manifest.pointer_mut(life.subject.resources).unwrap()["limits"] = json!({"memory": "900Mi"});
         life.send(&life.subject.manifest.clone());
@@ -178,7 +178,7 @@ fn the_users_own_limit_replaces_it() {
 }
 
 #[test]
-fn opting_out_removes_it_unless_the_policy_demands_the_request() {
+fn opt_out_removes_the_owned_limit_unless_the_policy_requires_the_request() {
     for profile in ["baseline", "resilient"] {
         for mut life in lives(profile) {
             set_range(&mut life.namespace, &default_of("768Mi"));
@@ -197,7 +197,7 @@ fn opting_out_removes_it_unless_the_policy_demands_the_request() {
 }
 
 #[test]
-fn a_denial_under_a_lower_default_names_the_ways_out() {
+fn denial_under_a_lowered_limit_range_default_names_both_remedies() {
     // The default request is the limit, so Plimsoll writes neither.
     let mut life = lives("resilient").next().unwrap();
     set_range(&mut life.namespace, &json!({"type": "Container", "default": {"memory": "1Gi"}}));
@@ -211,7 +211,7 @@ fn a_denial_under_a_lower_default_names_the_ways_out() {
 }
 
 #[test]
-fn it_gives_way_to_a_lower_maximum() {
+fn owned_limit_yields_to_a_lower_limit_range_maximum() {
     let mut entry = default_of("256Mi");
     entry["max"] = json!({"memory": "512Mi"});
     for mut life in lives("baseline") {

@@ -60,7 +60,7 @@ async fn passes_only_as_dry_run(object: &Value, stored: &[&Value]) -> bool {
 }
 
 #[tokio::test]
-async fn a_dry_run_denies_nothing_for_another_object() {
+async fn dry_run_is_not_denied_for_findings_that_depend_on_other_objects() {
     assert!(passes_only_as_dry_run(&set("256Mi", "a"), &[&conf("maxmemory 700mb")]).await);
     assert!(passes_only_as_dry_run(&set("256Mi", "a"), &[&conf("maxmemory 1Gi")]).await);
     let replica = statefulset("cart").namespace("shop");
@@ -72,7 +72,7 @@ async fn a_dry_run_denies_nothing_for_another_object() {
 }
 
 #[tokio::test]
-async fn a_dry_run_denies_what_the_object_says_itself() {
+async fn dry_run_is_denied_for_findings_in_the_object_itself() {
     let mut wrong = set("256Mi", "a");
     wrong["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["/conf/redis.conf", "--maxmemory", "1gb"]);
     assert!(!passes_only_as_dry_run(&wrong, &[&conf("maxmemory 100mb")]).await);
@@ -82,7 +82,7 @@ async fn a_dry_run_denies_what_the_object_says_itself() {
 }
 
 #[tokio::test]
-async fn a_dry_run_of_a_config_map_allows_for_a_new_image() {
+async fn dry_run_of_a_config_map_allows_directives_of_a_newer_redis() {
     let mut old_version = set("256Mi", "a");
     old_version["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:6.2.14");
     assert!(passes_only_as_dry_run(&conf("appenddirname aof"), &[&old_version]).await);
@@ -105,7 +105,7 @@ fn running(limit: &str, maxmemory: &str) -> (Namespace, Arc<Value>) {
 }
 
 #[test]
-fn a_maxmemory_that_changes_with_the_limit_is_not_said_to_stay() {
+fn limit_change_warning_reports_the_current_config_map_maxmemory() {
     let (mut namespace, stored) = running("1Gi", "700mb");
     let told = namespace.apply(&set("2Gi", "a"), Some(&stored)).1.warnings.concat();
     assert!(told.contains("maxmemory stays 700mb"), "{told}");
@@ -119,7 +119,7 @@ fn a_maxmemory_that_changes_with_the_limit_is_not_said_to_stay() {
 }
 
 #[test]
-fn a_denial_says_that_its_config_map_is_stored() {
+fn rollout_denial_notes_that_the_changed_config_map_is_already_stored() {
     for line in ["maxmemory 1gb", "# no maxmemory"] {
         let (mut namespace, stored) = running("256Mi", "100mb");
         namespace.policies = policies_with_only("production", &RULES, "maxmemory: {existing: keep}");
@@ -133,7 +133,7 @@ fn a_denial_says_that_its_config_map_is_stored() {
 }
 
 #[test]
-fn a_denial_is_silent_on_a_config_map_that_no_pod_newly_loads() {
+fn denial_has_no_stored_config_map_note_if_the_config_map_is_unchanged() {
     let (mut namespace, stored) = running("256Mi", "100mb");
     let shrunk = namespace.apply(&set("64Mi", "a"), Some(&stored)).1.denial.unwrap();
     let created = namespace.apply(&set("64Mi", "a"), None).1.denial.unwrap();

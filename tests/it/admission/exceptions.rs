@@ -73,7 +73,7 @@ fn denial(text: &str, now: &str, object: &Value) -> Option<String> {
 }
 
 #[test]
-fn the_highest_matching_policy_wins_whole() {
+fn only_the_highest_priority_matching_policy_applies() {
     let now = "2027-01-02T00:00:00Z";
     assert!(denial(POLICY, now, &over()).unwrap().contains("maxmemory-above-ratio"));
     let mut silver = over();
@@ -89,7 +89,7 @@ fn the_highest_matching_policy_wins_whole() {
 }
 
 #[test]
-fn the_policy_of_a_workload_holds_for_its_config_map_too() {
+fn workload_policy_also_applies_to_its_config_map() {
     let now = "2027-01-02T00:00:00Z";
     let strict = POLICY.replace("priority: 10", "priority: 10\n  rules: {config-not-accepted: warn}");
     let conf = json!({"configMap": {"name": "conf"}});
@@ -105,7 +105,7 @@ fn the_policy_of_a_workload_holds_for_its_config_map_too() {
 }
 
 #[test]
-fn an_exception_lets_through_until_it_ends_and_then_no_more() {
+fn exception_suppresses_a_denial_until_it_expires() {
     let text = format!("{POLICY}{}", exception("platform", "maxmemory-above-ratio", "2027-01-20"));
     let verdict = namespace(&text, "2027-01-19T23:59:59Z").apply(&over(), None).1;
     assert!(verdict.denial.is_none() && !warns_of(&verdict, "maxmemory-above-ratio"), "{verdict:?}");
@@ -116,7 +116,7 @@ fn an_exception_lets_through_until_it_ends_and_then_no_more() {
 }
 
 #[test]
-fn no_exception_counts_beyond_what_the_policy_allows() {
+fn exception_is_ignored_outside_its_allowed_duration_and_scope() {
     let now = "2027-01-10T00:00:00Z";
     let long = format!("{POLICY}{}", exception("platform", "maxmemory-above-ratio", "2199-01-01"));
     assert!(denial(&long, "2027-01-31T11:59:59Z", &over()).is_none());
@@ -135,7 +135,7 @@ fn no_exception_counts_beyond_what_the_policy_allows() {
 }
 
 #[test]
-fn what_is_excepted_is_not_fixed() {
+fn excepted_finding_is_not_fixed() {
     let object = ledger(&[]);
     let args = |object: &Value| object["spec"]["template"]["spec"]["containers"][0]["args"].to_string();
     let (stored, _) = namespace(POLICY, "2027-01-10T00:00:00Z").apply(&object, None);
@@ -147,7 +147,7 @@ fn what_is_excepted_is_not_fixed() {
 }
 
 #[test]
-fn the_ignore_annotation_never_counts_at_admission() {
+fn ignore_annotation_has_no_effect_at_admission() {
     let mut object = over();
     for value in ["*", "maxmemory-above-ratio", "true"] {
         object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": value});
@@ -156,7 +156,7 @@ fn the_ignore_annotation_never_counts_at_admission() {
 }
 
 #[test]
-fn delivery_deny_patches_no_maxmemory_and_follows_otherwise() {
+fn delivery_deny_denies_a_missing_maxmemory_instead_of_patching() {
     let text = POLICY.replace("priority: 10", "priority: 10\n  delivery: deny");
     let object = ledger(&[]);
     let (stored, verdict) = namespace(&text, "2027-01-10T00:00:00Z").apply(&object, None);
@@ -177,7 +177,7 @@ fn fates(text: &str, now: &str, object: &Value) -> Vec<Finding> {
 }
 
 #[test]
-fn reports_say_what_has_become_of_exceptions() {
+fn expiring_expired_unused_and_disallowed_exceptions_are_reported() {
     let used = |expires: &str| format!("{POLICY}{}", exception("platform", "maxmemory-above-ratio", expires));
     let rules = |findings: &[Finding]| findings.iter().map(|finding| finding.rule.clone()).collect::<Vec<_>>();
     let long_ahead = fates(&used("2027-01-20"), "2027-01-02T00:00:00Z", &over());
@@ -202,7 +202,7 @@ fn reports_say_what_has_become_of_exceptions() {
 
 /// What one folder does not hold may well run in the cluster.
 #[test]
-fn of_a_workload_that_was_not_judged_nobody_knows_what_an_exception_lets_through() {
+fn exception_is_not_reported_unused_if_its_workload_was_not_evaluated() {
     let text = format!("{POLICY}{}", exception("platform", "maxmemory-above-ratio", "2027-01-20"));
     let fates =
         |workloads: &[&ObjectRef], now| exception_findings(&policies(&text, now), workloads.iter().copied(), []);
@@ -214,7 +214,7 @@ fn of_a_workload_that_was_not_judged_nobody_knows_what_an_exception_lets_through
 }
 
 #[test]
-fn labels_of_namespaces_come_with_the_policies() {
+fn namespace_selector_matches_once_namespace_labels_are_supplied() {
     let text = "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: gold}, spec: {match: {namespaceSelector: {matchLabels: {team: x}}}}}";
     let policies = policies(text, "2027-01-02T00:00:00Z");
     assert!(policies.needs_namespaces());
@@ -225,7 +225,7 @@ fn labels_of_namespaces_come_with_the_policies() {
 }
 
 #[test]
-fn an_exception_of_hours_ends_at_its_second() {
+fn exception_with_a_timestamp_expires_at_that_second() {
     let text = format!("{POLICY}{}", exception("platform", "maxmemory-above-ratio", "2027-01-01T16:00:00Z"));
     assert_eq!(denial(&text, "2027-01-01T15:59:59Z", &over()), None);
     assert!(denial(&text, "2027-01-01T16:00:00Z", &over()).is_some());

@@ -49,7 +49,7 @@ fn validate(ruleset: &str, object: &Value, old: Option<&Value>, stored: &[&Value
 }
 
 #[test]
-fn an_open_server_behind_a_balancer_is_warned_of_whichever_comes_second() {
+fn exposed_server_without_password_warns_in_either_creation_order() {
     let (open, selector) = (server(&[]), json!({"app": "tokens"}));
     for kind in ["LoadBalancer", "NodePort"] {
         let front = service(kind, &selector);
@@ -73,7 +73,7 @@ fn services_are_listed_only_for_a_server_without_a_password() {
 }
 
 #[test]
-fn a_field_of_an_operator_is_denied_once_ruleset_0_3_is_named() {
+fn operator_service_type_without_password_is_denied_from_ruleset_0_3() {
     for kind in ["Redis", "RedisReplication", "RedisCluster", "RedisSentinel"] {
         let open = opstree(kind, "service: {serviceType: LoadBalancer}");
         let (before, _) = validate("0.2", &open, None, &[]);
@@ -87,7 +87,7 @@ fn a_field_of_an_operator_is_denied_once_ruleset_0_3_is_named() {
 }
 
 #[test]
-fn a_resource_behind_its_users_balancer_is_warned_of() {
+fn custom_resource_behind_a_load_balancer_gets_a_warning() {
     let metadata = json!({"name": "cart", "namespace": "shop"});
     for (version, kind, selector) in [
         ("databases.spotahome.com/v1", "RedisFailover", json!({"app.kubernetes.io/name": "cart"})),
@@ -100,7 +100,7 @@ fn a_resource_behind_its_users_balancer_is_warned_of() {
 }
 
 #[test]
-fn a_balancer_in_front_of_an_operators_pods_is_judged_by_the_resource() {
+fn load_balancer_for_operator_pods_is_checked_against_the_resources_auth() {
     let owner = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "name": "cart", "controller": true});
     let labels = json!({"app.kubernetes.io/name": "cart", "app.kubernetes.io/component": "redis"});
     let mut child = server(&["/redis/redis.conf"]);
@@ -117,7 +117,7 @@ fn a_balancer_in_front_of_an_operators_pods_is_judged_by_the_resource() {
 }
 
 #[test]
-fn from_ruleset_0_3_on_the_gate_counts_what_the_policy_denies() {
+fn fail_on_deny_fails_for_exposed_outside_from_ruleset_0_3() {
     let front = service("LoadBalancer", &json!({"app": "tokens"}));
     for (args, code) in [(&[][..], 14), (&["--requirepass", "x"], 13)] {
         let mut server = server(args);
@@ -132,7 +132,7 @@ fn from_ruleset_0_3_on_the_gate_counts_what_the_policy_denies() {
 }
 
 #[test]
-fn of_two_definitions_of_a_service_the_nearest_counts() {
+fn duplicate_service_resolves_to_the_definition_in_the_workloads_file() {
     let folder = tempfile::tempdir().unwrap();
     for (file, kind) in [("inside.yaml", "ClusterIP"), ("outside.yaml", "LoadBalancer")] {
         let text = format!("{}\n---\n{}\n", server(&[]), service(kind, &json!({"app": "tokens"})));

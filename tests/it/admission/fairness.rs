@@ -40,11 +40,11 @@ async fn answers_beside(flood: Bytes) {
 }
 
 #[tokio::test]
-async fn one_namespace_does_not_take_all_places() {
+async fn busy_namespace_cannot_exhaust_the_review_slots() {
     answers_beside(set_in(TENANT, &json!({}))).await;
 }
 
 #[tokio::test]
-async fn one_namespace_does_not_take_all_memory() {
+async fn busy_namespace_cannot_exhaust_the_review_memory() {
     answers_beside(set_in(TENANT, &json!({"args": vec!["a"; 5_000]}))).await;
 }

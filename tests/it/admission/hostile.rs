@@ -45,9 +45,9 @@ fn serve(folder: &Path) -> (Serving, Arc<Client>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long: `make test-all` runs it"]
-async fn no_tenant_takes_more_memory_than_there_is() {
+async fn request_floods_keep_the_webhook_within_its_memory_limit() {
     if !cfg!(target_os = "linux") {
-        return crate::support::left_out::left_out("no_tenant_takes_more_memory_than_there_is", "needs /proc");
+        return crate::support::left_out::left_out("request_floods_keep_the_webhook_within_its_memory_limit", "needs /proc");
     }
     let folder = tempfile::tempdir().unwrap();
     let (serving, client) = serve(folder.path());
@@ -87,9 +87,9 @@ async fn no_tenant_takes_more_memory_than_there_is() {
 
 #[tokio::test]
 #[ignore = "long: `make test-all` runs it"]
-async fn connections_that_hang_keep_nobody_out() {
+async fn stalled_connections_neither_block_reviews_nor_exhaust_memory() {
     if !cfg!(target_os = "linux") {
-        return crate::support::left_out::left_out("connections_that_hang_keep_nobody_out", "needs /proc");
+        return crate::support::left_out::left_out("stalled_connections_neither_block_reviews_nor_exhaust_memory", "needs /proc");
     }
     let stalls = stalls();
     let folder = tempfile::tempdir().unwrap();
@@ -108,7 +108,7 @@ async fn connections_that_hang_keep_nobody_out() {
 const MAX_READING: Duration = Duration::from_secs(10);
 
 #[test]
-fn what_takes_too_much_to_read_is_soon_given_up() {
+fn pathological_workloads_are_parsed_within_the_time_limit() {
     for attack in attacks() {
         let surroundings: Vec<Arc<Value>> = attack.surroundings.iter().cloned().map(Arc::new).collect();
         let began = Instant::now();
@@ -121,7 +121,7 @@ fn what_takes_too_much_to_read_is_soon_given_up() {
 
 #[tokio::test]
 #[ignore = "long: `make test-all` runs it"]
-async fn no_two_things_that_grow_multiply() {
+async fn reviews_finish_in_time_when_two_input_dimensions_are_large() {
     for (name, attack) in grown_pairs() {
         let lookups = MemoryLookups::new(attack.surroundings.into_iter().map(Arc::new).collect());
         let reviewer = Reviewer::new(Policies::profile("baseline").unwrap(), Arc::new(lookups));

@@ -36,7 +36,7 @@ fn pod(owner: &Value, maxmemory: &str, limit: &str) -> Value {
 }
 
 #[test]
-fn the_maxmemory_of_a_pod_follows_its_limit_and_no_child_is_denied() {
+fn pods_of_third_party_kinds_get_maxmemory_for_their_limit_and_no_denial() {
     let between = [Some(REPLICA_SET), None, None, Some(("v1", "ReplicationController"))];
     for (kind, between) in [ROLLOUT, KRUISE_SET, CLONE_SET, CONFIG].into_iter().zip(between) {
         let mut namespace = Namespace::with_only("production", &RULES);

@@ -128,7 +128,7 @@ async fn start(lookups: Arc<MemoryLookups>, profile: &str) -> Handle {
 }
 
 #[tokio::test]
-async fn no_answer_log_or_metric_quotes_what_was_looked_up() {
+async fn responses_logs_and_metrics_do_not_leak_looked_up_values() {
     let log = Log::default();
     let writer = log.clone();
     let subscriber =
@@ -166,7 +166,7 @@ async fn no_answer_log_or_metric_quotes_what_was_looked_up() {
 
 /// The name of a directive comes by a variable, and by a script: neither stands in a redis.conf.
 #[tokio::test]
-async fn a_name_that_comes_from_elsewhere_is_not_told() {
+async fn directive_name_from_a_config_map_is_redacted_in_responses() {
     let data = json!({"word": "canaryword", "start.sh": "exec redis-server --canaryword 1"});
     let words = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "words", "namespace": "shop"}, "data": data,
@@ -191,7 +191,7 @@ async fn a_name_that_comes_from_elsewhere_is_not_told() {
 
 /// A start script may change a secret on its way into a message, and put it wherever a name stands.
 #[tokio::test]
-async fn no_script_carries_a_secret_into_an_answer() {
+async fn start_script_cannot_leak_a_config_map_password_into_a_response() {
     let secret = in_namespace(config_map("words", "requirepass qzjqzj"), "shop");
     let handle = start(Arc::new(MemoryLookups::new(vec![Arc::new(secret)])), "production").await;
     let client = Client::of(&handle);

@@ -47,7 +47,7 @@ fn maxmemory(set: &Value) -> Option<&str> {
 }
 
 #[test]
-fn no_first_maxmemory_is_below_the_measured_data() {
+fn first_maxmemory_is_withheld_if_below_the_measured_data_size() {
     let full = measured(110, NOW);
     let old = adopted("128Mi", Some(&full));
     for profile in ["baseline", "production", "cache"] {
@@ -77,7 +77,7 @@ fn a_missing_or_old_measurement_warns() {
 }
 
 #[test]
-fn a_maxmemory_that_has_run_follows_the_limit_whatever_was_measured() {
+fn owned_maxmemory_follows_a_lower_limit_despite_the_measurement() {
     let small = measured(60, NOW);
     let old = adopted("128Mi", Some(&small));
     let (bounded, _) = update("baseline", &old, &restarted(old.clone()));
@@ -88,7 +88,7 @@ fn a_maxmemory_that_has_run_follows_the_limit_whatever_was_measured() {
 }
 
 #[test]
-fn the_annotations_restart_nothing_and_warn_without_a_measurement() {
+fn adopt_annotation_causes_no_restart_and_warns_without_a_measurement() {
     let mut old = adopted("128Mi", None);
     old["metadata"]["annotations"] = json!({});
     for annotation in [None, Some(measured(10, NOW))] {

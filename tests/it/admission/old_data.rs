@@ -28,7 +28,7 @@ fn gets_limit(set: &Value, claim: Option<Value>) -> bool {
 }
 
 #[test]
-fn a_claim_that_chooses_its_volume_may_hold_data() {
+fn pvc_with_volume_name_or_selector_withholds_a_first_limit() {
     let set = unlimited().claim("data", "/data", "1Gi").build();
     let by_binder = json!({"pv.kubernetes.io/bound-by-controller": "yes"});
     let mut exported = by_binder.clone();
@@ -53,7 +53,7 @@ fn a_claim_that_chooses_its_volume_may_hold_data() {
 }
 
 #[test]
-fn a_volume_that_outlives_the_pod_may_hold_data() {
+fn data_volume_that_may_hold_old_data_withholds_a_first_limit() {
     let ephemeral = |spec: Value| json!({"ephemeral": {"volumeClaimTemplate": {"spec": spec}}});
     let on_node = json!({"hostPath": {"path": "/mnt"}});
     for (path, source, is_new) in [
@@ -81,7 +81,7 @@ fn under(profile: &str, ruleset: &str) -> Namespace {
 }
 
 #[test]
-fn a_limit_below_the_old_data_is_not_fixed() {
+fn limit_below_existing_data_is_reported_and_not_called_fixed() {
     for (profile, ruleset) in [("baseline", "0.3"), ("production", "0.2"), ("production", "0.3")] {
         let mut namespace = under(profile, ruleset);
         let (first, _) = namespace.apply(&store("256Mi", &[]).build(), None);
@@ -129,7 +129,7 @@ fn a_lower_limit_by_delete_and_create_warns() {
 }
 
 #[test]
-fn the_way_to_shrink_and_the_ways_back_pass() {
+fn two_step_shrink_and_return_to_an_earlier_limit_are_admitted() {
     for (limit, maxmemory) in [("128Mi", "96mb"), ("64Mi", "48mb")] {
         let mut namespace = under("production", "0.3");
         let (mut stored, _) = namespace.apply(&store("256Mi", &[]).build(), None);
@@ -156,7 +156,7 @@ fn undoing_a_raised_limit_passes() {
 }
 
 #[test]
-fn only_a_server_that_loads_data_is_held_to_it() {
+fn limit_below_data_denies_only_servers_that_load_data() {
     let bare = |limit: &str, args: &[&str]| statefulset("store").namespace("shop").limit(limit).args(args);
     let nfs = json!({"nfs": {"server": "files", "path": "/redis"}});
     let sets = |limit: &str, maxmemory: &str| {
@@ -174,7 +174,7 @@ fn only_a_server_that_loads_data_is_held_to_it() {
 }
 
 #[test]
-fn an_operators_resource_is_denied_unless_it_may_be_going_back() {
+fn lowered_custom_resource_limit_is_denied_unless_it_may_be_a_rollback() {
     let failover = |limit: &str, generation: u64| {
         let claim = json!({"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": "1Gi"}}}});
         json!({

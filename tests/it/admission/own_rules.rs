@@ -27,7 +27,7 @@ fn count_with(servers: u64, objects: &[Value]) -> usize {
 }
 
 #[test]
-fn init_containers_are_a_list_of_their_own() {
+fn custom_rules_see_init_containers_separately_from_containers() {
     let mut set = statefulset("cart").build();
     let rule = "workload.init_containers.all(c, c.image.startsWith('redis'))";
     assert!(!is_denied(rule, &set));
@@ -37,7 +37,7 @@ fn init_containers_are_a_list_of_their_own() {
 }
 
 #[test]
-fn a_master_counts_with_its_replicas_and_not_with_its_neighbours() {
+fn server_count_includes_replicas_but_not_unrelated_workloads() {
     let replicas = statefulset("cart-replicas").replicas(3).args(&["--replicaof", "cart", "6379"]).build();
     let objects = [replicas, statefulset("cart").build(), headless_service("cart"), statefulset("wiki").build()];
     assert_eq!((count_with(4, &objects), count_with(1, &objects)), (2, 1));
@@ -50,7 +50,7 @@ fn a_master_counts_with_its_replicas_and_not_with_its_neighbours() {
 }
 
 #[test]
-fn the_webhook_denies_only_a_count_that_one_workload_proves() {
+fn server_count_rule_denies_only_if_a_single_workload_determines_the_count() {
     let rule = "!has(workload.servers) || workload.servers >= 3";
     assert!(!is_denied(rule, &statefulset("cart").build()), "its replicas may follow");
     let whole = |pods| statefulset("cart").replicas(pods).args(&["--replicaof", "cart-0.cart", "6379"]).build();

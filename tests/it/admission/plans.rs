@@ -117,7 +117,7 @@ fn every_fix_of_the_public_charts_fits_a_plan() {
 }
 
 #[test]
-fn pods_get_what_the_workload_would_have_got() {
+fn write_to_pods_gives_the_same_values_as_write_to_workload() {
     let deliveries = compare_ways("cache", &own_releases().into_iter().chain(chart_cases()).collect::<Vec<_>>());
     for delivery in ["args", "env:", "overlay:", "script"] {
         assert!(deliveries.iter().any(|via| via.starts_with(delivery)), "{delivery} is not among {deliveries:?}");
@@ -125,7 +125,7 @@ fn pods_get_what_the_workload_would_have_got() {
 }
 
 #[test]
-fn a_plan_repeats_no_password_and_a_second_call_changes_nothing() {
+fn plan_contains_no_password_and_is_idempotent() {
     let mut namespace = namespace("production", "pods");
     let stored = create(&mut namespace);
     assert!(!plan_of(&stored).unwrap().contains("hunter2"));
@@ -142,7 +142,7 @@ fn a_plan_repeats_no_password_and_a_second_call_changes_nothing() {
 }
 
 #[test]
-fn a_plan_reaches_pods_in_every_mode_and_either_way_but_no_bare_pod() {
+fn plan_applies_to_child_pods_in_every_mode_and_bare_pods_get_no_plan() {
     let stored = create(&mut namespace("baseline", "pods"));
     for (place, mode) in [("workload", Mode::Enforce), ("pods", Mode::Warn), ("workload", Mode::Observe)] {
         let mut namespace = namespace("baseline", place);
@@ -163,7 +163,7 @@ fn a_pod_gets_its_plan_without_a_look_up() {
 }
 
 #[test]
-fn a_stale_plan_gives_values_that_fit_or_none() {
+fn stale_plan_applies_only_values_that_fit_the_pod() {
     let mut namespace = namespace("baseline", "pods");
     let stored = create(&mut namespace);
     gets(
@@ -184,7 +184,7 @@ fn a_stale_plan_gives_values_that_fit_or_none() {
 }
 
 #[test]
-fn the_maxmemory_follows_an_autoscaler_that_is_called_before_or_after() {
+fn planned_maxmemory_follows_an_autoscaler_in_either_webhook_order() {
     let mut namespace = namespace("baseline", "pods");
     let stored = create(&mut namespace);
     let mut pod = child_of(&stored);
@@ -199,7 +199,7 @@ fn the_maxmemory_follows_an_autoscaler_that_is_called_before_or_after() {
 }
 
 #[test]
-fn only_a_missed_update_that_loses_a_value_is_refused() {
+fn unmutated_update_is_denied_only_if_it_loses_a_planned_value() {
     let mut namespace = namespace("baseline", "pods");
     let stored = create(&mut namespace);
     for (update, is_refused) in [
@@ -215,7 +215,7 @@ fn only_a_missed_update_that_loses_a_value_is_refused() {
 }
 
 #[test]
-fn values_that_the_user_writes_are_the_users() {
+fn values_written_by_the_user_take_over_planned_values() {
     let mut namespace = namespace("baseline", "pods");
     let stored = create(&mut namespace);
     let own = cart().args(&["--requirepass", "hunter2", "--maxmemory", "768mb"]).request("1Gi");
@@ -227,7 +227,7 @@ fn values_that_the_user_writes_are_the_users() {
 }
 
 #[test]
-fn a_tenants_plan_is_judged_as_its_pods_would_run() {
+fn forged_plan_is_validated_by_its_effect_and_replaced_on_mutation() {
     let mut namespace = namespace("production", "pods");
     let forged = with_values(&json!({
         "maxmemory": {"via": "args", "set": "1000mb", "limit": "100Gi", "derive": "ratio:0.5"},
@@ -243,7 +243,7 @@ fn a_tenants_plan_is_judged_as_its_pods_would_run() {
 }
 
 #[test]
-fn a_plan_with_anything_that_plimsoll_would_not_write_gives_nothing() {
+fn plan_with_an_unsupported_entry_is_ignored_entirely() {
     let mut namespace = namespace("baseline", "pods");
     let request = json!({"set": "1Gi", "was": "256Mi"});
     for (path, entry) in [
@@ -262,7 +262,7 @@ fn a_plan_with_anything_that_plimsoll_would_not_write_gives_nothing() {
 }
 
 #[test]
-fn the_commands_see_no_difference() {
+fn cli_output_is_the_same_for_planned_and_patched_workloads() {
     let stored = ["workload", "pods"].map(|place| create(&mut namespace("baseline", place)).to_string());
     for command in [&["why", "-"][..], &["generate", "values", "-"], &["audit", "--from-dump", "-", "-o", "short"]] {
         let [direct, planned] = stored.clone().map(|stored| piped(command, stored));
@@ -272,7 +272,7 @@ fn the_commands_see_no_difference() {
 }
 
 #[test]
-fn an_impact_foretells_the_denial_of_a_planned_workload() {
+fn policy_impact_predicts_the_denial_of_a_planned_workload() {
     let mut stored = Value::clone(&create(&mut namespace("baseline", "pods")));
     stored["metadata"]["uid"] = json!("u-1");
     let rules = &RULES_IN_CLUSTER_TESTS[..9];
@@ -285,7 +285,7 @@ fn an_impact_foretells_the_denial_of_a_planned_workload() {
 }
 
 #[test]
-fn a_policy_can_not_plan_and_change_config_maps() {
+fn policy_rejects_write_to_pods_with_configmap_delivery() {
     let policy = only("baseline", &[], "writeTo: pods\ndelivery: configmap");
     let error = Policies::parse(&[("p.yaml".to_owned(), policy)]).unwrap_err().to_string();
     assert!(error.contains("spec.delivery") && error.contains("writeTo: pods"), "{error}");

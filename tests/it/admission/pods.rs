@@ -49,7 +49,7 @@ fn args(object: &Value) -> &Value {
 }
 
 #[test]
-fn a_bare_pod_is_a_workload() {
+fn bare_pod_is_patched_and_validated_on_create_only() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let (stored, verdict) = namespace.apply(&pod(&[], "1Gi", None), None);
     assert_eq!((args(&stored), &verdict.denial), (&json!(OURS), &None));
@@ -61,7 +61,7 @@ fn a_bare_pod_is_a_workload() {
 }
 
 #[test]
-fn a_child_whose_limit_was_changed_on_the_way_gets_the_maxmemory_that_fits() {
+fn child_pod_with_a_changed_limit_gets_a_matching_maxmemory() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
     namespace.snapshot.insert_object(marked("StatefulSet", "cache", None));
     let owner = Some(("StatefulSet", "cache"));
@@ -74,7 +74,7 @@ fn a_child_whose_limit_was_changed_on_the_way_gets_the_maxmemory_that_fits() {
 }
 
 #[test]
-fn a_child_of_a_deployment_is_known_through_its_replica_set() {
+fn deployment_pod_finds_its_mark_through_the_replica_set() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let mut replicas = (*marked("ReplicaSet", "cache-1", Some(("Deployment", "cache")))).clone();
     replicas["metadata"]["annotations"] = json!({});
@@ -85,7 +85,7 @@ fn a_child_of_a_deployment_is_known_through_its_replica_set() {
 }
 
 #[test]
-fn nothing_else_of_a_child_is_touched_and_none_is_denied() {
+fn child_pod_of_a_missing_owner_only_gets_warnings() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let mut child = pod(&["--maxmemory", "1gb"], "1Gi", Some(("StatefulSet", "cache")));
     child["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("64Mi");
@@ -97,7 +97,7 @@ fn nothing_else_of_a_child_is_touched_and_none_is_denied() {
 }
 
 #[test]
-fn an_owner_that_could_not_be_asked_changes_nothing() {
+fn child_pod_is_not_patched_if_its_owner_is_unreadable() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let owner = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cache");
     namespace.snapshot.insert(Lookup::Object(owner), Seen::Unknown("its rights".into()));
@@ -106,7 +106,7 @@ fn an_owner_that_could_not_be_asked_changes_nothing() {
 }
 
 #[test]
-fn a_server_in_a_job_is_warned_of_and_a_client_is_nobodys_business() {
+fn job_pod_gets_warnings_for_a_server_and_none_for_a_client() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let mut child = pod(&["--maxmemory", "1gb"], "1Gi", Some(("Job", "warm-up")));
     let (stored, verdict) = namespace.apply(&child, None);
@@ -119,7 +119,7 @@ fn a_server_in_a_job_is_warned_of_and_a_client_is_nobodys_business() {
 
 /// Anybody may write an owner reference, even to a ConfigMap of his own.
 #[test]
-fn an_owner_excuses_only_what_its_controller_makes() {
+fn owner_reference_does_not_exempt_objects_not_created_by_the_controller() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let set = statefulset("cart").namespace("shop").args(&["--maxmemory", "1gb"]).build();
     for object in [set, pod(&["--maxmemory", "1gb"], "1Gi", None)] {
@@ -140,7 +140,7 @@ fn an_owner_excuses_only_what_its_controller_makes() {
 }
 
 #[test]
-fn what_an_operator_configures_itself_is_not_told() {
+fn operator_child_gets_no_warning_for_config_that_the_operator_sets() {
     let mut namespace = Namespace::with_only("production", &["maxmemory-missing", "memory-request-below-limit"]);
     let mut child = statefulset("rfr-cart").namespace("shop").request("64Mi").build();
     let owner = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "name": "cart"});
@@ -158,7 +158,7 @@ fn resize(from: &str, to: &str, maxmemory: &str) -> Request {
 }
 
 #[test]
-fn a_resize_below_what_even_an_idle_server_needs_is_denied() {
+fn pod_resize_below_maxmemory_plus_overhead_is_denied() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let mut validate = |request: &Request| namespace.decide(Hook::Validate, request);
     let denied = validate(&resize("1Gi", "800Mi", "768mb"));

@@ -36,7 +36,7 @@ fn restarted(set: &Value) -> Value {
 }
 
 #[test]
-fn a_source_hides_only_the_files_that_it_may_have() {
+fn projected_source_makes_config_unknown_only_if_it_may_supply_the_file() {
     let labels = json!({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}});
     for (source, is_seen) in [
         (secret_at("users.acl"), true),
@@ -57,13 +57,13 @@ fn a_source_hides_only_the_files_that_it_may_have() {
 }
 
 #[test]
-fn a_file_that_the_kubelet_replaces_causes_no_denial() {
+fn config_file_shadowed_by_a_projected_token_causes_no_denial() {
     let set = beside(&json!({"serviceAccountToken": {"path": "redis.conf"}}));
     assert_eq!(namespace("0.7", "maxmemory 1Gi\n").apply(&set, None).1.denial, None);
 }
 
 #[test]
-fn an_older_ruleset_only_warns_of_what_a_secret_hid() {
+fn older_ruleset_only_warns_for_config_projected_beside_a_secret() {
     let set = beside(&secret_at("users.acl"));
     let (stored, verdict) = namespace("0.2", "dir /data\n").apply(&set, None);
     assert_eq!(stored["spec"], set["spec"]);
@@ -73,7 +73,7 @@ fn an_older_ruleset_only_warns_of_what_a_secret_hid() {
 }
 
 #[test]
-fn a_server_that_runs_keeps_what_it_has() {
+fn ruleset_change_neither_adds_nor_removes_maxmemory_on_a_running_server() {
     let set = beside(&secret_at("users.acl"));
     let (unbounded, _) = namespace("0.6", "dir /data\n").apply(&set, None);
     for next in [set.clone(), restarted(&set)] {

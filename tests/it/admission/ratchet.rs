@@ -59,7 +59,7 @@ fn mark(object: &Value) -> &Value {
 }
 
 #[test]
-fn an_upgrade_is_denied_as_its_install_is_whatever_it_comes_through() {
+fn excessive_maxmemory_is_denied_on_upgrade_via_config_map_or_args() {
     assert_denied(&upgrade(&mut production(), "1gb", None).1);
     let mut namespace = production();
     let (stored, _) = upgrade(&mut namespace, "100mb", None);
@@ -82,7 +82,7 @@ fn take_out(existing: &str) -> (Value, Verdict) {
 }
 
 #[test]
-fn a_maxmemory_that_is_taken_out_is_derived_where_that_is_allowed_else_denied() {
+fn removed_maxmemory_is_derived_under_raise_and_denied_under_keep() {
     let (args, verdict) = take_out("raise");
     assert_eq!((args, verdict.denial), (json!(["/conf/redis.conf", "--maxmemory", "192mb"]), None));
     let (args, verdict) = take_out("keep");
@@ -91,7 +91,7 @@ fn a_maxmemory_that_is_taken_out_is_derived_where_that_is_allowed_else_denied() 
 }
 
 #[test]
-fn a_config_map_alone_is_warned_of_with_what_the_next_rollout_meets() {
+fn config_map_update_warns_that_the_next_rollout_will_be_denied() {
     let mut namespace = production();
     let (stored, _) = upgrade(&mut namespace, "100mb", None);
     namespace.snapshot.insert_workloads("shop", &Seen::Found(vec![Arc::clone(&stored)]));
@@ -124,7 +124,7 @@ fn args(set: &Value) -> &Value {
 }
 
 #[test]
-fn our_maxmemory_stays_over_one_that_would_be_denied() {
+fn owned_maxmemory_is_kept_over_an_excessive_config_map_value() {
     for mode in ["enforce", "warn"] {
         let mut namespace = production();
         let stored = bounded_by_us(&mut namespace, "1gb");
@@ -146,7 +146,7 @@ fn our_maxmemory_stays_over_one_that_would_be_denied() {
 }
 
 #[test]
-fn our_maxmemory_follows_a_lower_limit_while_it_stays() {
+fn owned_maxmemory_kept_over_a_config_map_value_follows_a_lower_limit() {
     let mut namespace = production();
     let stored = bounded_by_us(&mut namespace, "1gb");
     let mut lowered = set("none");
@@ -155,7 +155,7 @@ fn our_maxmemory_follows_a_lower_limit_while_it_stays() {
 }
 
 #[test]
-fn a_rollout_is_denied_where_the_config_map_overrides_our_maxmemory() {
+fn rollout_is_denied_if_a_start_script_overrides_the_owned_maxmemory() {
     let scripted = |checksum: &str| {
         let mut set = set(checksum);
         set["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["sh", "/conf/start.sh"]);
@@ -175,7 +175,7 @@ fn a_rollout_is_denied_where_the_config_map_overrides_our_maxmemory() {
 }
 
 #[test]
-fn a_restart_goes_back_to_no_earlier_revision() {
+fn restart_with_an_earlier_config_is_not_treated_as_a_rollback() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let (first, _) = upgrade(&mut namespace, "1gb", None);
     let (second, _) = upgrade(&mut namespace, "100mb", Some(&first));
@@ -185,7 +185,7 @@ fn a_restart_goes_back_to_no_earlier_revision() {
 }
 
 #[test]
-fn a_new_policy_denies_no_rollout_that_changes_nothing_else() {
+fn stricter_policy_denies_a_rollout_only_if_the_finding_gets_worse() {
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let (stored, verdict) = upgrade(&mut namespace, "240mb", None);
     assert_warned(&verdict);
@@ -198,7 +198,7 @@ fn a_new_policy_denies_no_rollout_that_changes_nothing_else() {
 }
 
 #[test]
-fn going_back_to_a_revision_is_warned_of() {
+fn rollback_to_a_recorded_revision_warns_instead_of_denying() {
     let with_args = |maxmemory: &str| with_args(&["--maxmemory", maxmemory]);
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let (first, _) = upgrade(&mut namespace, "240mb", None);
@@ -222,7 +222,7 @@ fn going_back_to_a_revision_is_warned_of() {
 }
 
 #[test]
-fn going_back_allows_no_fewer_sentinels() {
+fn restart_does_not_excuse_scaling_to_too_few_sentinels() {
     let votes = |replicas: u64| {
         let set = statefulset("votes").namespace("shop").replicas(replicas);
         set.command(&["redis-sentinel", "/s.conf"]).build()
@@ -237,7 +237,7 @@ fn going_back_allows_no_fewer_sentinels() {
 }
 
 #[test]
-fn a_set_that_nobody_has_recorded_is_judged_as_the_objects_are() {
+fn unrecorded_statefulset_uses_the_current_config_map_as_its_baseline() {
     let mut namespace = production();
     namespace.snapshot.insert_object(Arc::new(conf("1gb")));
     let stored = Arc::new(set("100mb"));
@@ -246,7 +246,7 @@ fn a_set_that_nobody_has_recorded_is_judged_as_the_objects_are() {
 
 /// While a trial runs, or the glass is broken, nobody writes down what rolls out.
 #[test]
-fn what_rolled_out_without_us_is_judged_as_the_objects_are() {
+fn outdated_record_falls_back_to_the_current_config_map_as_baseline() {
     let mut namespace = production();
     let (first, _) = upgrade(&mut namespace, "100mb", None);
     let mut without_us = set("1gb");
@@ -266,7 +266,7 @@ fn what_rolled_out_without_us_is_judged_as_the_objects_are() {
 
 /// Ours goes with the user's manifest while nobody asks us: then the server had none before.
 #[test]
-fn what_was_ours_is_no_record_of_what_the_user_had() {
+fn owned_maxmemory_is_not_recorded_as_a_user_value() {
     let mut namespace = production();
     namespace.snapshot.insert_object(Arc::new(in_namespace(config_map("cart", "appendonly no\n"), "shop")));
     let (ours, _) = namespace.apply(&set("1"), None);
@@ -281,7 +281,7 @@ fn what_was_ours_is_no_record_of_what_the_user_had() {
 }
 
 #[test]
-fn the_record_is_only_ours_to_write() {
+fn forged_rollout_record_is_overwritten() {
     let mut namespace = production();
     let (stored, _) = upgrade(&mut namespace, "100mb", None);
     let record = mark(&stored).as_str().unwrap().to_owned();
@@ -307,7 +307,7 @@ fn the_record_is_only_ours_to_write() {
 }
 
 #[test]
-fn the_record_stays_as_it_is_until_the_next_rollout() {
+fn rollout_record_is_unchanged_until_the_next_rollout() {
     let mut namespace = production();
     let (stored, _) = upgrade(&mut namespace, "100mb", None);
     namespace.apply(&conf("120mb"), None);
@@ -324,7 +324,7 @@ fn the_record_stays_as_it_is_until_the_next_rollout() {
 
 /// Nobody knows whether it was as wrong.
 #[test]
-fn what_could_not_be_seen_before_denies_nothing() {
+fn previously_unknown_config_downgrades_a_denial_to_a_warning() {
     let mut namespace = production();
     let (stored, verdict) = namespace.apply(&set("none"), None);
     assert!(warns_of(&verdict, "unknown-fact"), "{:#?}", verdict.warnings);

@@ -48,7 +48,7 @@ fn deny_rollouts(namespace: &mut Namespace, stored: &Arc<Value>) -> Vec<String> 
 }
 
 #[test]
-fn each_rule_that_denies_a_create_denies_the_rollout_of_such_a_config_map() {
+fn rollout_is_denied_for_findings_introduced_by_a_config_map_change() {
     for (text, rule) in [
         ("save \"\"\n".to_owned(), "auth-missing"),
         (format!("{GOOD}appendonly yes\n"), "storage-ephemeral"),
@@ -64,14 +64,14 @@ fn each_rule_that_denies_a_create_denies_the_rollout_of_such_a_config_map() {
 }
 
 #[test]
-fn a_problem_that_the_last_rollout_had_stays_old() {
+fn finding_recorded_at_the_last_rollout_is_not_denied() {
     let (mut namespace, stored) = install("resilient", "save \"\"\n");
     store_config(&mut namespace, "save \"\"\ntimeout 300\n");
     assert_eq!(deny_rollouts(&mut namespace, &stored), [""; 0]);
 }
 
 #[test]
-fn a_stricter_policy_blames_no_config_map() {
+fn finding_from_a_stricter_policy_is_not_attributed_to_the_config_map() {
     let (mut namespace, stored) = install("bounded", "save \"\"\n");
     namespace.policies = policies_of(&json!({"extends": "resilient", "ruleset": "0.7"}));
     store_config(&mut namespace, "save \"\"\ntimeout 300\n");
@@ -79,7 +79,7 @@ fn a_stricter_policy_blames_no_config_map() {
 }
 
 #[test]
-fn a_changed_service_blames_no_config_map() {
+fn finding_from_a_changed_service_is_not_attributed_to_the_config_map() {
     let text = format!("{GOOD}replicaof cart-0.cart 6379\nmasterauth only-an-example\n");
     let mut namespace = namespace_with("resilient", &[service("spec: {clusterIP: None}")]);
     store_config(&mut namespace, &text);
@@ -90,7 +90,7 @@ fn a_changed_service_blames_no_config_map() {
 }
 
 #[test]
-fn an_older_ruleset_records_and_denies_nothing() {
+fn ruleset_0_6_records_no_findings_and_allows_the_rollout() {
     let mut namespace = namespace_with("resilient", &[service("{}")]);
     namespace.policies = policies_of(&json!({"extends": "resilient", "ruleset": "0.6"}));
     store_config(&mut namespace, GOOD);

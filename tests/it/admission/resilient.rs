@@ -83,8 +83,8 @@ fn fixture(name: &str) -> String {
 }
 
 #[test]
-fn real_servers_report_what_fix_and_the_webhook_write() {
-    let servers = servers_at_hand("real_servers_report_what_fix_and_the_webhook_write");
+fn real_servers_apply_the_maxmemory_and_buffers_from_fix_and_webhook() {
+    let servers = servers_at_hand("real_servers_apply_the_maxmemory_and_buffers_from_fix_and_webhook");
     for (limit, maxmemory, replica, subscriber) in
         [("64Mi", 24_u64, 16_u64, 6_u64), ("128Mi", 55, 32, 12), ("256Mi", 116, 64, 25), ("1Gi", 481, 256, 32)]
     {
@@ -103,12 +103,12 @@ fn real_servers_report_what_fix_and_the_webhook_write() {
 }
 
 #[test]
-fn a_cache_that_saves_to_nowhere_stops_saving() {
+fn cache_without_persistent_storage_gets_snapshots_disabled() {
     let text = fixture("saves-to-nowhere.yaml");
     let fixed = fix(&text, &["--profile", "cache", "--ruleset", "0.3"]);
     let added = &args(&fixed[1])[2..];
     assert_eq!(added, ["--save", "", "--maxmemory", "384mb", "--maxmemory-policy", "allkeys-lru"]);
-    for (name, program) in servers_at_hand("a_cache_that_saves_to_nowhere_stops_saving") {
+    for (name, program) in servers_at_hand("cache_without_persistent_storage_gets_snapshots_disabled") {
         assert_eq!(Redis::start_as(&program, added, "").cli(&["config", "get", "save"]).trim(), "save", "{name}");
     }
     for options in
@@ -170,7 +170,7 @@ fn all_values_follow_the_limit_through_every_delivery_and_mode() {
 }
 
 #[test]
-fn fix_writes_them_through_every_delivery() {
+fn fix_writes_maxmemory_and_buffer_limits_through_every_delivery() {
     let conf = in_namespace(config_map("conf", "hz 10\n"), "shop");
     for (via, manifest) in deliveries("128Mi") {
         let text = [&manifest.build(), &conf].map(|object| serde_saphyr::to_string(object).unwrap()).join("---\n");
@@ -200,7 +200,7 @@ fn a_config_map_gets_the_buffers_with_its_maxmemory() {
 }
 
 #[test]
-fn the_users_own_class_stays_beside_the_other() {
+fn user_buffer_class_is_kept_and_the_other_class_is_still_patched() {
     let own = ["--client-output-buffer-limit", "slave", "0", "0", "0"];
     let mut namespace = namespace("resilient", "");
     let (first, _) = namespace.apply(&set("256Mi").build(), None);
@@ -213,7 +213,7 @@ fn the_users_own_class_stays_beside_the_other() {
 }
 
 #[test]
-fn choosing_it_restarts_nothing_and_lowers_no_maxmemory() {
+fn switching_to_resilient_causes_no_restart_and_lowers_no_maxmemory() {
     let manifest = |limit: &str| with_claim(set(limit)).build();
     let (stored, _) = namespace("production", "").apply(&manifest("256Mi"), None);
     let mut namespace = namespace("resilient", "");
@@ -243,7 +243,7 @@ fn an_unseen_configuration_lowers_no_maxmemory_and_keeps_the_buffers() {
 }
 
 #[test]
-fn snapshots_stay_on_where_they_run_or_may_be_kept() {
+fn snapshots_stay_enabled_on_running_servers_and_mounted_volumes() {
     let mut namespace = namespace("cache", "ruleset: '0.3'");
     let running = Arc::new(set("128Mi").build());
     let (updated, verdict) = namespace.apply(&restarted(&running), Some(&running));
@@ -266,7 +266,7 @@ fn snapshots_stay_on_where_they_run_or_may_be_kept() {
 }
 
 #[test]
-fn a_pod_with_another_limit_gets_other_buffers() {
+fn child_pod_buffer_limits_follow_its_memory_limit() {
     let mut namespace = namespace("resilient", "");
     let (stored, _) = namespace.apply(&set("128Mi").build(), None);
     let owner = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "cache", "controller": true});
@@ -278,7 +278,7 @@ fn a_pod_with_another_limit_gets_other_buffers() {
 }
 
 #[test]
-fn operators_resources_get_them_in_their_fields() {
+fn custom_resources_get_maxmemory_and_buffer_limits_in_their_fields() {
     for (name, block, field) in [
         ("failover", "redis", "/spec/redis/command"),
         ("scripted", "redis", "/spec/redis/customConfig"),
@@ -323,7 +323,7 @@ fn generated_values_keep_the_order_of_the_arguments() {
 }
 
 #[test]
-fn generated_values_hold_arguments_that_only_refer_to_a_password() {
+fn generated_values_include_arguments_that_reference_a_password_variable() {
     let manifest = set("128Mi").args(&["--requirepass", "$(REDISCLI_AUTH)"]).build();
     let (stored, _) = namespace("cache", EVERYTHING).apply(&manifest, None);
     let answer = piped(&["generate", "values", "-"], stored.to_string());
@@ -338,7 +338,7 @@ fn applied(manifest: &Value) -> Value {
 }
 
 #[test]
-fn an_adopted_server_gets_the_order_that_fix_writes() {
+fn adopted_server_gets_options_in_the_same_order_as_fix() {
     let adopted = "{metadata: {annotations: {plimsoll.dev/adopt: 'true'}}}";
     for manifest in [set("256Mi"), set("128Mi").command(&["sh", "-c", "exec redis-server --hz 10"])] {
         let running = Arc::new(edited(&with_claim(manifest).build(), adopted));
@@ -352,7 +352,7 @@ fn an_adopted_server_gets_the_order_that_fix_writes() {
 }
 
 #[test]
-fn a_variable_or_a_script_keeps_its_stored_order_too() {
+fn env_and_script_deliveries_keep_the_stored_option_order() {
     let subscriber = " --client-output-buffer-limit pubsub 25mb 6400kb 60";
     let replica = " --client-output-buffer-limit replica 64mb 0 0";
     for (_, manifest) in deliveries("256Mi").into_iter().filter(|(via, _)| ["env:", "script"].contains(via)) {
@@ -370,7 +370,7 @@ fn a_variable_or_a_script_keeps_its_stored_order_too() {
 }
 
 #[test]
-fn values_that_are_taken_over_in_another_order_restart_nothing() {
+fn taking_over_values_in_another_order_causes_no_restart() {
     let mut namespace = namespace("resilient", "");
     let (created, _) = namespace.apply(&with_claim(set("256Mi")).build(), None);
     let written = args(&created);

@@ -156,7 +156,7 @@ fn no_request_is_raised_above_the_largest_node() {
 }
 
 #[test]
-fn only_nodes_count_that_the_pod_could_use() {
+fn node_fit_considers_only_nodes_eligible_for_the_pod() {
     let affinity = |requirement: Value| {
         let terms = json!({"nodeSelectorTerms": [{"matchExpressions": [requirement]}]});
         json!({"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}})
@@ -183,7 +183,7 @@ fn only_nodes_count_that_the_pod_could_use() {
 }
 
 #[test]
-fn a_running_set_keeps_its_request_unless_the_raise_is_free() {
+fn running_statefulset_request_is_raised_only_if_node_memory_is_free() {
     for (manifest, set) in subjects("128Mi") {
         let first = Cluster::default().admit(&manifest, None).stored;
         let roomy = [node("a", "16Gi"), node("empty", "16Gi"), pod("shop", set, "a", "128Mi")];
@@ -208,7 +208,7 @@ fn a_running_set_keeps_its_request_unless_the_raise_is_free() {
 }
 
 #[test]
-fn a_pod_without_a_volume_may_move_and_a_surge_loses_no_pod() {
+fn request_is_raised_on_a_full_node_if_the_pod_can_move_or_surge() {
     let full = [node("a", "16Gi"), pod("shop", "cache", "a", "128Mi"), pod("other", "db", "a", "10Gi")];
     let with_empty = [&full[..], &[node("empty", "16Gi")]].concat();
     for (kind, objects, request) in
@@ -229,7 +229,7 @@ fn pods_on_one_node_share_its_free_memory() {
 }
 
 #[test]
-fn a_request_that_was_raised_above_every_node_goes_back_at_the_next_rollout() {
+fn owned_request_above_every_node_is_reverted_at_the_next_rollout() {
     for (manifest, _) in subjects("32Gi") {
         let pending = Cluster::default().admit(&manifest, None).stored;
         let mut cluster = Cluster::of(&[node("a", "4Gi")]);
@@ -241,7 +241,7 @@ fn a_request_that_was_raised_above_every_node_goes_back_at_the_next_rollout() {
 }
 
 #[test]
-fn without_the_rights_nothing_changes_and_no_pod_is_listed() {
+fn node_and_vpa_checks_are_skipped_without_rbac_permissions() {
     for (manifest, set) in subjects("128Mi") {
         let first = Cluster::default().admit(&manifest, None).stored;
         let mut cluster = Cluster::of(&[node("a", "1Gi"), autoscaler(set, &json!({}))]);
@@ -254,7 +254,7 @@ fn without_the_rights_nothing_changes_and_no_pod_is_listed() {
 }
 
 #[test]
-fn no_request_is_raised_beside_an_autoscaler() {
+fn request_is_not_raised_if_a_vpa_controls_memory() {
     const WHY: &str = "not fixed: VerticalPodAutoscaler auto sets its memory";
     for (manifest, set) in subjects("512Mi") {
         let for_cpu = autoscaler(set, &json!({"controlledResources": ["cpu"]}));
@@ -272,7 +272,7 @@ fn no_request_is_raised_beside_an_autoscaler() {
 }
 
 #[test]
-fn no_first_limit_is_set_that_an_autoscaler_would_move() {
+fn first_limit_is_withheld_if_a_vpa_controls_limits() {
     let manifest = cache("1Gi").container("resources", json!({"requests": {"memory": "256Mi"}})).build();
     for (values, limit) in [("RequestsAndLimits", Value::Null), ("RequestsOnly", json!("256Mi"))] {
         let admitted = Cluster::of(&[autoscaler("cache", &json!({"controlledValues": values}))]).admit(&manifest, None);

@@ -127,7 +127,7 @@ fn said(release: &[Value; 2]) -> String {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 8, failure_persistence: None, rng_seed: proptest::test_runner::RngSeed::Fixed(7), ..ProptestConfig::default() })]
     #[test]
-    fn passwords_leave_no_trace(before in "|[ -#%-~][ -~\u{e9}\u{3b1}]{0,6}", after in "[ -~\u{e9}]{0,6}") {
+    fn passwords_never_appear_in_output(before in "|[ -#%-~][ -~\u{e9}\u{3b1}]{0,6}", after in "[ -~\u{e9}]{0,6}") {
         let password = format!("{before}{CANARY}{after}");
         for (place, holding) in places(&password) {
             let said = said(&release(place, &holding));
@@ -137,7 +137,7 @@ proptest! {
 }
 
 #[test]
-fn no_command_prints_one() {
+fn cli_commands_never_print_a_password() {
     let mut items = Vec::new();
     for (number, (place, holding)) in places(&format!("x{CANARY}y")).into_iter().enumerate() {
         for mut object in release(place, &holding) {

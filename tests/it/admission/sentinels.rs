@@ -46,7 +46,7 @@ fn witness_with(from: &str, to: &str) -> [Value; 2] {
 }
 
 #[test]
-fn a_witness_makes_two_sentinels_three() {
+fn witness_sentinel_counts_toward_the_minimum_of_three() {
     let [config, witness, node] = setup();
     assert_eq!(holding(&[&config]).apply(&witness, None).1.denial, None, "it comes first");
     let [own_config, mut deployment] = witness_with("node-0.node", "node-0.node.shop.svc.cluster.local");
@@ -68,7 +68,7 @@ fn sentinels_of_another_master_do_not_count() {
 }
 
 #[test]
-fn a_partner_that_can_not_be_seen_denies_nothing() {
+fn unknown_peer_sentinel_downgrades_the_denial_to_a_warning() {
     let [config, mut in_secret, node] = setup();
     let pod = &mut in_secret["spec"]["template"]["spec"];
     pod["containers"][0]["command"] = json!(["valkey-sentinel", "/scripts/sentinel.conf"]);
@@ -91,7 +91,7 @@ fn a_partner_that_can_not_be_seen_denies_nothing() {
 }
 
 #[test]
-fn a_scale_counts_the_witness() {
+fn scale_request_counts_the_witness_sentinel() {
     let [config, witness, node] = setup();
     let scaled = |replicas: u64| {
         let mut node = node.clone();

@@ -77,7 +77,7 @@ async fn until<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> 
 }
 
 #[tokio::test]
-async fn serves_both_protocols_over_both_versions() {
+async fn webhook_serves_http1_and_http2_over_tls_1_2_and_1_3() {
     let handle = started(Limits::default()).await;
     let client = Client::of(&handle);
     for version in [&version::TLS12, &version::TLS13] {
@@ -99,7 +99,7 @@ async fn serves_both_protocols_over_both_versions() {
 }
 
 #[tokio::test]
-async fn refuses_in_one_clear_line() {
+async fn invalid_requests_get_a_4xx_status_and_a_one_line_error() {
     let handle = started(Limits { max_body_bytes: 100_000, ..Limits::default() }).await;
     let client = Client::of(&handle);
     let no_uid = r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{}}"#;
@@ -146,7 +146,7 @@ async fn the_plain_port_serves_probes_and_metrics() {
 }
 
 #[tokio::test]
-async fn too_many_reviews_at_once_are_told_to_retry() {
+async fn reviews_over_the_concurrency_limit_get_503_with_retry_after() {
     let handle = started(Limits { max_reviews: 0, ..Limits::default() }).await;
     let (status, headers, _) = Client::of(&handle).ask(post("/validate", captured())).await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
@@ -154,7 +154,7 @@ async fn too_many_reviews_at_once_are_told_to_retry() {
 }
 
 #[tokio::test]
-async fn a_body_that_never_comes_ends_in_time() {
+async fn incomplete_body_times_out_with_408() {
     let handle = started(Limits { body_timeout: Duration::from_millis(20), ..Limits::default() }).await;
     let mut stream = Client::of(&handle).connect("http/1.1", &version::TLS13).await;
     stream.write_all(b"POST /mutate HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\n{").await.unwrap();
@@ -165,7 +165,7 @@ async fn a_body_that_never_comes_ends_in_time() {
 }
 
 #[tokio::test]
-async fn a_refusal_before_the_end_of_the_body_reaches_its_sender_and_says_close() {
+async fn early_error_response_reaches_the_client_with_connection_close() {
     let handle = started(Limits { body_timeout: BOUND, ..Limits::default() }).await;
     let body = vec![b' '; 16 << 20]; // More than the buffers of a socket hold.
     for (line, length, status) in
@@ -185,14 +185,14 @@ async fn a_refusal_before_the_end_of_the_body_reaches_its_sender_and_says_close(
 }
 
 #[tokio::test]
-async fn a_connection_that_never_speaks_is_closed() {
+async fn silent_connection_is_closed_after_the_header_timeout() {
     let handle = started(Limits { header_timeout: Duration::from_millis(20), ..Limits::default() }).await;
     let mut stream = TcpStream::connect(handle.metrics_addr().unwrap()).await.unwrap();
     let _ = tokio::time::timeout(BOUND, stream.read_to_end(&mut Vec::new())).await.expect("its end");
 }
 
 #[tokio::test]
-async fn a_stalled_handshake_stalls_nobody_else() {
+async fn stalled_tls_handshake_does_not_block_other_clients() {
     let limits = Limits { handshake_timeout: Duration::from_millis(200), max_connections: 3, ..Limits::default() };
     let handle = started(limits).await;
     let stalled = TcpStream::connect(handle.addr()).await.unwrap();
@@ -254,7 +254,7 @@ async fn a_request_in_flight_survives_shutdown() {
 }
 
 #[tokio::test]
-async fn a_server_that_leaves_ends_http1_connections_with_an_answer() {
+async fn shutdown_answers_http1_requests_with_connection_close() {
     let handle = started(Limits { shutdown_delay: BOUND, ..Limits::default() }).await;
     let (mut sender, plain) = (Client::of(&handle).h1().await, handle.metrics_addr().unwrap());
     let (_, headers, _) = read(sender.send_request(post("/mutate", captured())).await.unwrap()).await;
@@ -282,7 +282,7 @@ async fn an_idle_http1_connection_is_left_for_the_api_server_to_close() {
 }
 
 #[tokio::test]
-async fn a_certificate_is_reloaded_while_connections_live() {
+async fn certificate_reload_keeps_existing_connections_open() {
     let folder = tempfile::tempdir().unwrap();
     let (certificate, key) = (folder.path().join("tls.crt"), folder.path().join("tls.key"));
     let write = |identity: &Identity| {
@@ -342,7 +342,7 @@ async fn old_connections_end_without_losing_a_request() {
 }
 
 #[tokio::test]
-async fn the_largest_reviews_of_a_real_api_server_fit() {
+async fn body_limit_admits_a_12_mb_review_and_rejects_over_16_mib() {
     let handle = started(Limits::default()).await;
     let escaped = "\\u003c".repeat(1024 * 1024);
     let object = format!(

@@ -19,7 +19,7 @@ fn service(name: &str) -> Value {
 }
 
 #[test]
-fn one_that_calls_itself_headless_is_warned_of_while_it_can_be_changed() {
+fn service_named_headless_with_a_cluster_ip_warns_only_on_create() {
     let mut namespace = Namespace::with_only("production", &[RULE]);
     let (stored, verdict) = namespace.apply(&service("cart-headless"), None);
     assert_eq!(*stored, service("cart-headless"), "nothing is patched by a guess");
@@ -37,7 +37,7 @@ fn one_that_calls_itself_headless_is_warned_of_while_it_can_be_changed() {
 }
 
 #[test]
-fn one_whose_set_is_there_is_judged_by_it() {
+fn governing_service_warning_names_its_existing_statefulset() {
     let mut namespace = Namespace::with_only("baseline", &[RULE]);
     let mut set = in_namespace(statefulset("cart").build(), "shop");
     set["spec"]["serviceName"] = json!("cart-headless");
@@ -50,9 +50,9 @@ fn one_whose_set_is_there_is_judged_by_it() {
 
 /// Every Service of a release, sent before its workloads and without what makes it headless.
 #[test]
-fn none_for_clients_is_warned_of() {
+fn client_services_get_no_headless_warning_or_patch() {
     let mut warned = 0;
-    for release in own_releases().into_iter().chain(corpus_releases("none_for_clients_is_warned_of")) {
+    for release in own_releases().into_iter().chain(corpus_releases("client_services_get_no_headless_warning_or_patch")) {
         let objects = release.objects();
         let governing: BTreeSet<&str> =
             objects.iter().filter_map(|object| object["spec"]["serviceName"].as_str()).collect();
@@ -85,7 +85,7 @@ fn becomes_headless(service: &Value) -> bool {
 }
 
 #[test]
-fn one_that_is_plainly_meant_to_be_headless_is_patched() {
+fn service_clearly_meant_to_be_headless_gets_cluster_ip_none() {
     let changed = |change: Value| {
         let mut service = meant_headless();
         json_patch::merge(&mut service, &change);
@@ -119,7 +119,7 @@ fn one_that_is_plainly_meant_to_be_headless_is_patched() {
 }
 
 #[test]
-fn a_set_that_maps_the_port_overrules_the_name() {
+fn service_is_not_made_headless_if_its_statefulset_uses_another_port() {
     for (port, address) in [(6379, json!("None")), (6380, Value::Null)] {
         let set = statefulset("cart").container("ports", json!([{"name": "redis", "containerPort": port}]));
         let mut set = in_namespace(set.build(), "shop");
@@ -132,8 +132,8 @@ fn a_set_that_maps_the_port_overrules_the_name() {
 
 /// Every Service of public charts, sent first and without `clusterIP: None`.
 #[test]
-fn of_public_charts_only_headless_ones_are_patched() {
-    let releases = rendered_charts("of_public_charts_only_headless_ones_are_patched");
+fn only_headless_redis_services_of_public_charts_are_patched() {
+    let releases = rendered_charts("only_headless_redis_services_of_public_charts_are_patched");
     let mut patched = 0;
     for release in &releases {
         for object in release.objects().iter().filter(|object| object["kind"] == "Service") {
@@ -150,7 +150,7 @@ fn of_public_charts_only_headless_ones_are_patched() {
 }
 
 #[test]
-fn a_single_pod_keeps_its_ordinary_service() {
+fn service_deletion_is_advised_only_for_multiple_replicas() {
     for (replicas, is_told_to_delete) in [(1, false), (3, true)] {
         let mut namespace = Namespace::with_only("production", &[RULE]);
         namespace.snapshot.insert_object(Arc::new(service("cart")));
@@ -161,7 +161,7 @@ fn a_single_pod_keeps_its_ordinary_service() {
 }
 
 #[test]
-fn an_allocated_ip_is_not_called_the_users() {
+fn allocated_cluster_ip_is_not_reported_as_explicitly_set() {
     for (replicas, target, advice) in
         [(1, 6379, "leave it while"), (3, 6379, "create it again with clusterIP: None"), (3, 6380, "port mapping")]
     {

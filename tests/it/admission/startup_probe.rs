@@ -36,7 +36,7 @@ fn with_image(mut set: Value) -> Value {
 }
 
 #[test]
-fn it_takes_the_ruleset_and_a_new_server() {
+fn startup_probe_is_added_only_to_new_servers_under_the_new_ruleset() {
     assert_eq!(server(&namespace("").apply(&demanding(), None).0).get("startupProbe"), None);
     let running = Arc::new(demanding());
     assert_eq!(server(&namespace(NEW).apply(&with_image(demanding()), Some(&running)).0).get("startupProbe"), None);
@@ -47,7 +47,7 @@ fn it_takes_the_ruleset_and_a_new_server() {
 }
 
 #[test]
-fn it_survives_an_apply_and_a_rollout_under_any_mode() {
+fn startup_probe_survives_reapply_and_rollout_under_any_mode() {
     let (stored, _) = namespace(NEW).apply(&demanding(), None);
     for spec in [NEW, "", "mode: warn"] {
         let (again, _) = namespace(spec).apply(&demanding(), Some(&stored));
@@ -60,7 +60,7 @@ fn it_survives_an_apply_and_a_rollout_under_any_mode() {
 }
 
 #[test]
-fn it_never_keeps_a_command_that_the_liveness_probe_has_given_up() {
+fn startup_probe_is_updated_or_removed_when_the_liveness_command_changes() {
     let (stored, _) = namespace(NEW).apply(&demanding(), None);
     let moved = manifest("redis-cli -h localhost ping | grep -q PONG");
     let (rolled, _) = namespace(NEW).apply(&moved, Some(&stored));
@@ -70,7 +70,7 @@ fn it_never_keeps_a_command_that_the_liveness_probe_has_given_up() {
 }
 
 #[test]
-fn a_handler_that_an_apply_merges_into_it_wins() {
+fn user_handler_merged_into_the_startup_probe_replaces_the_owned_handler() {
     let (stored, _) = namespace(NEW).apply(&demanding(), None);
     let mut merged = (*stored).clone();
     merged["spec"]["template"]["spec"]["containers"][0]["startupProbe"]["tcpSocket"] = json!({"port": 6379});

@@ -55,7 +55,7 @@ fn denies(verdict: &Verdict, words: &str) {
 }
 
 #[test]
-fn what_belongs_to_nobody_is_judged_as_a_workload() {
+fn standalone_replica_set_or_controller_is_validated_as_a_workload() {
     for (version, kind) in [("apps/v1", "ReplicaSet"), ("v1", "ReplicationController")] {
         let mut object = statefulset("cache").namespace("shop").args(&["--port", "none"]).build_as(kind);
         object["apiVersion"] = json!(version);
@@ -69,7 +69,7 @@ fn what_belongs_to_nobody_is_judged_as_a_workload() {
 }
 
 #[test]
-fn a_derived_maxmemory_is_marked() {
+fn derived_maxmemory_is_recorded_in_the_mark() {
     let (stored, verdict) = namespace("baseline").apply(&cache(&[], "1Gi"), None);
     let stored = without_record(&stored);
     let args = &stored["spec"]["template"]["spec"]["containers"][0]["args"];
@@ -93,7 +93,7 @@ fn a_maxmemory_above_the_ratio_is_denied_in_production_and_warned_of_in_baseline
 }
 
 #[test]
-fn what_was_wrong_before_does_not_deny_and_what_grows_does() {
+fn existing_finding_is_denied_only_if_it_gets_worse() {
     let mut namespace = namespace("production");
     let stored = Arc::new(cache(&["--maxmemory", "900mb"], "1Gi"));
     let mut labelled = (*stored).clone();
@@ -106,7 +106,7 @@ fn what_was_wrong_before_does_not_deny_and_what_grows_does() {
 }
 
 #[test]
-fn a_lowered_limit_takes_our_maxmemory_along() {
+fn owned_maxmemory_follows_the_limit_down_and_up() {
     let mut namespace = namespace("baseline");
     let (stored, _) = namespace.apply(&cache(&[], "1Gi"), None);
     let (again, verdict) = namespace.apply(&cache(&[], "512Mi"), Some(&stored));
@@ -117,7 +117,7 @@ fn a_lowered_limit_takes_our_maxmemory_along() {
 }
 
 #[test]
-fn the_users_maxmemory_that_stays_while_the_limit_changes_is_told() {
+fn limit_change_with_an_unchanged_user_maxmemory_warns() {
     let mut namespace = namespace("baseline");
     let (stored, _) = namespace.apply(&cache(&["--maxmemory", "500mb"], "1Gi"), None);
     let (_, verdict) = namespace.apply(&cache(&["--maxmemory", "500mb"], "2Gi"), Some(&stored));
@@ -145,7 +145,7 @@ fn another_ratio_changes_nothing_until_the_limit_changes() {
 }
 
 #[test]
-fn modes_cap_everything() {
+fn observe_and_warn_modes_neither_patch_nor_deny() {
     let object = cache(&["--maxmemory", "1gb"], "1Gi");
     for (mode, warnings) in [(Mode::Observe, 0), (Mode::Warn, 1)] {
         let mut namespace = namespace("production");
@@ -157,7 +157,7 @@ fn modes_cap_everything() {
 }
 
 #[test]
-fn a_set_whose_pods_exist_is_no_new_data() {
+fn statefulset_with_existing_pods_gets_no_maxmemory() {
     let mut namespace = namespace("baseline");
     // Whatever its labels: the set adopts it, or waits until it is gone.
     namespace.snapshot.insert_object(Arc::new(json!({
@@ -174,7 +174,7 @@ fn a_set_whose_pods_exist_is_no_new_data() {
 }
 
 #[test]
-fn an_unreadable_configuration_is_told_and_never_denied() {
+fn missing_config_map_gets_one_warning_and_no_denial() {
     let mut namespace = namespace("production");
     let mut object = mounted();
     object["spec"]["template"]["spec"]["volumes"][0]["configMap"]["name"] = json!("later");
@@ -214,7 +214,7 @@ fn scaling_sentinels_below_three_is_denied_in_production() {
 }
 
 #[test]
-fn a_service_that_is_created_becomes_headless_where_it_governs_or_asks() {
+fn new_service_becomes_headless_if_governing_or_annotated() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let mut set = sentinels(3);
     set["spec"]["template"]["spec"]["containers"]
@@ -272,7 +272,7 @@ fn a_config_map_that_redis_would_refuse_is_denied_where_a_workload_reads_it() {
 }
 
 #[test]
-fn a_maxmemory_that_ours_hides_is_told() {
+fn config_map_maxmemory_shadowed_by_an_owned_value_warns_and_wins_at_rollout() {
     let mut namespace = namespace("baseline");
     let empty = Arc::new(conf("appendonly no\n"));
     namespace.snapshot.insert_object(Arc::clone(&empty));
@@ -297,7 +297,7 @@ fn a_maxmemory_that_ours_hides_is_told() {
 }
 
 #[test]
-fn replacing_can_be_denied_with_the_fix_shown() {
+fn replaces_deny_denies_with_the_fix_instead_of_patching() {
     let mut namespace = namespace("baseline");
     namespace.policies = policies_with_only("baseline", &RULES, "replaces: deny");
     let mut object = cache(&["--maxmemory", "500mb"], "1Gi");
@@ -309,7 +309,7 @@ fn replacing_can_be_denied_with_the_fix_shown() {
 }
 
 #[test]
-fn what_a_controller_owns_is_never_patched_nor_denied() {
+fn operator_owned_workload_is_neither_patched_nor_denied() {
     let mut namespace = namespace("production");
     let mut object = on_volume().limit("1Gi").request("64Mi").build();
     object["metadata"]["ownerReferences"] =
@@ -322,7 +322,7 @@ fn what_a_controller_owns_is_never_patched_nor_denied() {
 }
 
 #[test]
-fn headroom_leaves_room_for_what_a_fork_copies() {
+fn headroom_derivation_reserves_memory_for_fork_copy_on_write() {
     let mut namespace = namespace("baseline");
     namespace.policies = policies_with_only("baseline", &RULES, "maxmemory: {derive: headroom, writesPerSecond: 5000}");
     let (stored, verdict) = namespace.apply(&cache(&[], "1Gi"), None);
@@ -338,7 +338,7 @@ fn headroom_leaves_room_for_what_a_fork_copies() {
 }
 
 #[test]
-fn a_redis_behind_a_script_in_a_foreign_image_is_seen_once_the_script_is() {
+fn redis_in_a_custom_image_is_detected_through_its_config_map_script() {
     let mut namespace = namespace("production");
     let script = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "scripts", "namespace": "shop"},
@@ -359,7 +359,7 @@ fn a_redis_behind_a_script_in_a_foreign_image_is_seen_once_the_script_is() {
 }
 
 #[test]
-fn containers_that_a_mark_could_not_tell_apart_are_not_patched() {
+fn containers_with_invalid_or_duplicate_names_are_not_patched() {
     for names in [["a", ""], ["a", "b/c"], ["a", "a"]] {
         let mut object = cache(&[], "1Gi");
         let container = |name| json!({"name": name, "image": "redis:7.4", "resources": {"limits": {"memory": "1Gi"}}});

@@ -34,7 +34,7 @@ fn assert_absent(pattern: &str, examples: &[&str], exceptions: &[&str]) {
 }
 
 #[test]
-fn no_code_names_a_form_of_directives() {
+fn directives_variants_are_used_only_in_the_chart_table() {
     assert_absent(r"\bDirectives::[A-Z{*]", &["Directives::Map(_)", "use Directives::{Lines, Map};"], &[]);
 }
 
@@ -59,7 +59,7 @@ fn no_code_compares_the_name_of_a_known_chart() {
 }
 
 #[test]
-fn no_code_holds_the_id_of_a_chart() {
+fn chart_ids_are_not_hard_coded_outside_the_chart_table() {
     let refusal = crate::support::command::plimsoll(&["size", "--data", "1Gi", "--chart", "none"]).err;
     let ids: Vec<&str> = refusal.trim().split_once("one of ").unwrap().1.split(", ").collect();
     // These list the usual names of charts and of values keys, to say what was not rendered or not read.
@@ -68,7 +68,7 @@ fn no_code_holds_the_id_of_a_chart() {
 }
 
 #[test]
-fn at_most_ten_rules_word_their_own_values() {
+fn at_most_ten_rules_have_custom_helm_values_advice() {
     let mut rules = list_other_files();
     rules.retain(|(_, text)| text.contains("in_values: Some("));
     let names: Vec<&str> = rules.iter().map(|(module, _)| *module).collect();

@@ -219,7 +219,7 @@ fn imported_modules(code: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn modules_import_what_they_may() {
+fn modules_import_only_allowed_modules() {
     let files = read_all();
     for (module, allowed) in MAY_IMPORT {
         for file in in_module(files, module) {
@@ -231,7 +231,7 @@ fn modules_import_what_they_may() {
 }
 
 #[test]
-fn the_page_shows_this_table() {
+fn architecture_doc_matches_the_import_table() {
     let page = include_str!("../../../docs/architecture.md");
     for (module, allowed) in MAY_IMPORT {
         let row = page.lines().find(|line| line.starts_with(&format!("| `{module}` |"))).unwrap();
@@ -246,7 +246,7 @@ fn the_page_shows_this_table() {
 }
 
 #[test]
-fn every_module_is_in_the_table() {
+fn every_module_is_in_the_import_table() {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let folders = fs::read_dir(source).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
     for folder in folders {
@@ -256,7 +256,7 @@ fn every_module_is_in_the_table() {
 }
 
 #[test]
-fn no_circle_runs_through_files() {
+fn source_files_have_no_import_cycle() {
     let files = read_all();
     assert!(files.len() > 100, "only {} files were read", files.len());
     let imports = imports::imports(files);
@@ -265,7 +265,7 @@ fn no_circle_runs_through_files() {
 }
 
 #[test]
-fn no_module_offers_what_another_module_holds() {
+fn modules_do_not_reexport_items_of_other_modules() {
     for (path_in_crate, file) in read_all() {
         let module = path_in_crate.split("::").next().unwrap_or_default();
         let offered =
@@ -281,7 +281,7 @@ fn no_module_offers_what_another_module_holds() {
 }
 
 #[test]
-fn one_style_of_modules() {
+fn directory_modules_use_mod_rs() {
     for file in read_all().values() {
         let folder = file.path.with_extension("");
         assert!(!folder.is_dir(), "{} and {}: write {0}/mod.rs", folder.display(), file.path.display());

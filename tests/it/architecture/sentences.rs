@@ -33,7 +33,7 @@ fn no_code_searches_or_splits_a_message() {
 }
 
 #[test]
-fn no_message_is_a_key() {
+fn message_text_is_never_used_as_a_map_key() {
     let as_key = Regex::new(r"\.(get|get_mut|entry|contains_key|remove|insert)\(\s*&?(\w+(\(\))?\.)*(message|description|sentence|advice)\b").unwrap();
     for code in
         ["assumed.insert(judged.finding.message.clone(), a)", "brief.get(sentence)", "a.get(&b.finding().message)"]

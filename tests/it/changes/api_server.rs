@@ -107,12 +107,12 @@ fn manifests() -> Vec<Value> {
 }
 
 #[test]
-fn a_change_is_called_refused_exactly_if_a_client_side_apply_is() {
+fn predicted_rejections_match_client_side_apply() {
     compare_with_api_server(false);
 }
 
 #[test]
-fn a_change_is_called_refused_exactly_if_a_server_side_apply_is() {
+fn predicted_rejections_match_server_side_apply() {
     compare_with_api_server(true);
 }
 
@@ -158,7 +158,7 @@ fn compare_with_api_server(is_server_side: bool) {
 }
 
 #[test]
-fn the_defaults_of_the_api_server_are_no_change() {
+fn api_server_defaults_are_not_reported_as_changes() {
     let Some(cluster) = shared("stored_defaults") else { return };
     let namespace = cluster.namespace("stored-defaults");
     for workload in manifests().iter().filter(|object| object["apiVersion"] == "apps/v1") {

@@ -18,7 +18,7 @@ fn with_policy(ingress: &str) -> String {
 }
 
 #[test]
-fn an_address_may_go_once_its_clients_have_moved() {
+fn service_rename_or_port_change_fails_unless_clients_are_updated() {
     change(&application(), &[("name: pages", "name: other")])
         .fails_for("high clients-cut-off", "used by Deployment web");
     change(&application(), &[("{port: 6379", "{port: 6380")])
@@ -29,7 +29,7 @@ fn an_address_may_go_once_its_clients_have_moved() {
 }
 
 #[test]
-fn a_server_may_go_with_its_clients() {
+fn server_removal_fails_unless_its_clients_are_removed_too() {
     compare(&application(), CLIENT).fails_for("high clients-cut-off", "Service pages is removed");
     compare(&application(), &[SERVICE, CLIENT].concat()).fails_for("high clients-cut-off", "no longer leads to a Pod");
     compare(&application(), "").passes_as(&["removed"]);

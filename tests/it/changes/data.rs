@@ -12,7 +12,7 @@ use crate::support::repository::Repository;
 const AOF: &str = "--appendonly, \"yes\"";
 
 #[test]
-fn another_place_leaves_the_data_behind() {
+fn changed_data_location_fails_with_data_left_behind() {
     for (old, new, words) in [
         ("data-queue-0", "other", "on claim other"),
         (CLAIM, "emptyDir: {}", "without a lasting volume"),
@@ -31,7 +31,7 @@ fn another_place_leaves_the_data_behind() {
 }
 
 #[test]
-fn the_same_place_under_other_names_keeps_the_data() {
+fn renaming_a_volume_or_mount_path_keeps_the_data() {
     compare(QUEUE, &deployment()).passes_as(&["replaced"]);
     change(&deployment(), &[("name: data,", "name: files,")]).passes_as(&["restarted"]);
     change(QUEUE, &[("mountPath: /data", "mountPath: /srv"), ("args: [", "args: [--dir, /srv, ")])
@@ -39,7 +39,7 @@ fn the_same_place_under_other_names_keeps_the_data() {
 }
 
 #[test]
-fn an_older_image_fails_only_on_the_old_files() {
+fn image_downgrade_is_reported_only_if_it_loads_the_old_files() {
     let older = format!("7.2.16@sha256:{}", "a".repeat(64));
     let on_old_claim = compare(QUEUE, &edited(&deployment(), &[("7.4.11", &older)]));
     on_old_claim.fails_for("high image-cannot-read-data", "");
@@ -48,7 +48,7 @@ fn an_older_image_fails_only_on_the_old_files() {
 }
 
 #[test]
-fn a_server_of_an_unknown_image_is_judged_by_its_objects() {
+fn unknown_image_is_still_checked_for_pvc_and_immutable_field_changes() {
     let arguments = QUEUE.lines().find(|line| line.contains("args:")).unwrap();
     let private = edited(QUEUE, &[("redis:7.4.11", "example.com/store:1"), (arguments, "")]);
     change(&private, &[("queue", "jobs")]).fails_for("high data-left-behind", "data-queue-0");
@@ -64,14 +64,14 @@ fn an_upgrade_needs_no_fs_group_for_a_claim_that_is_in_use() {
 }
 
 #[test]
-fn a_cache_may_lose_its_data() {
+fn data_loss_passes_for_a_declared_cache() {
     let cache = annotated(&deployment(), "plimsoll.dev/purpose: cache");
     change(&cache, &[("data-queue-0", "other")]).passes_as(&["restarted"]);
     compare(&cache, "").passes_as(&["removed"]);
 }
 
 #[test]
-fn harm_fails_under_any_ruleset_and_gate_until_it_is_accepted() {
+fn harmful_change_fails_under_any_ruleset_and_fail_on_unless_ignored() {
     let moved = edited(&deployment(), &[("data-queue-0", "other")]);
     let repository = Repository::new(&[("old.yaml", &deployment()), ("new.yaml", &moved)]);
     for options in ["--ruleset 0.2", "--fail-on deny"] {
@@ -103,7 +103,7 @@ fn the_webhook_warns_of_a_cluster_that_is_scaled_in() {
 }
 
 #[test]
-fn data_comes_back_only_if_the_new_image_is_known_to_read_it() {
+fn data_is_reported_loaded_only_if_the_new_image_is_known_to_read_it() {
     const STACK: &str = "redis/redis-stack-server:7.4.0-v8";
     let arguments = QUEUE.lines().find(|line| line.contains("args:")).unwrap();
     let running = |image: &str| edited(QUEUE, &[("redis:7.4.11", image), (arguments, "")]);
@@ -132,7 +132,7 @@ fn data_comes_back_only_if_the_new_image_is_known_to_read_it() {
 }
 
 #[test]
-fn data_comes_back_from_a_nodes_folder_only_on_that_node() {
+fn host_path_data_is_reported_loaded_only_if_the_pod_is_pinned_to_a_node() {
     let anywhere = edited(&deployment(), &[(CLAIM, "hostPath: {path: /srv}")]);
     let pinned = edited(&anywhere, &[("      volumes:", "      nodeName: a\n      volumes:")]);
     for (before, data) in [(anywhere, "unknown"), (pinned, "loaded")] {
@@ -141,7 +141,7 @@ fn data_comes_back_from_a_nodes_folder_only_on_that_node() {
 }
 
 #[test]
-fn a_change_is_judged_by_the_purpose_that_it_takes_away() {
+fn change_that_removes_a_purpose_is_evaluated_under_the_old_purpose() {
     let queue = annotated(&deployment(), "plimsoll.dev/purpose: queue");
     let undeclared = compare(&queue, &deployment());
     undeclared.passes_as(&["changed"]);

@@ -91,7 +91,7 @@ fn scaling_in_deletes_the_claim_unless_it_is_retained() {
 }
 
 #[test]
-fn a_deleted_statefulset_takes_its_claim_along_unless_it_is_retained() {
+fn deleting_a_statefulset_deletes_its_pvc_unless_retained() {
     const LARGER: [(&str, &str); 1] = [("4Gi", "8Gi")];
     let before = annotated(&deleting("whenDeleted"), FORCE);
     compare(&before, "").deletes_data("whenDeleted");
@@ -121,7 +121,7 @@ fn a_deleted_statefulset_takes_its_claim_along_unless_it_is_retained() {
 }
 
 #[test]
-fn a_forced_claim_is_deleted() {
+fn forced_apply_or_replace_deletes_the_pvc() {
     let Some(cluster) = shared("forced_claim") else { return };
     for (command, annotation, edit) in [
         ("apply", FORCE, ("ReadWriteOnce", "ReadWriteMany")),
@@ -146,7 +146,7 @@ fn deploy(cluster: &ControlPlane, helm: &str, namespace: &str, manifests: &str) 
 }
 
 #[test]
-fn helm_deletes_the_claims_that_it_is_not_told_to_keep() {
+fn helm_deletes_pvcs_without_the_keep_annotation() {
     let Some(cluster) = shared_with_helm("helm_deletes_claims") else { return };
     let moved = edited(RELEASE, &[("interval: 10m", "storageNamespace: flux-system")]);
     let judge = |before: &str, after: &str| match after {

@@ -54,7 +54,7 @@ fn flux_uninstalls_a_release_whose_identity_changes() {
 }
 
 #[test]
-fn a_kustomization_forces_all_but_an_invalid_object() {
+fn flux_force_recreates_objects_unless_they_are_invalid() {
     if !has_tools("forcing_kustomization") {
         return;
     }
@@ -69,7 +69,7 @@ fn a_kustomization_forces_all_but_an_invalid_object() {
 }
 
 #[test]
-fn a_claim_that_leaves_its_deployer_is_pruned() {
+fn pvc_removed_from_flux_or_argo_manifests_is_pruned() {
     if !has_tools("pruned_claim") {
         return;
     }
@@ -96,7 +96,7 @@ fn a_claim_that_leaves_its_deployer_is_pruned() {
 }
 
 #[test]
-fn a_stored_default_fails_the_run_where_the_server_side_applies() {
+fn conflict_with_a_defaulted_strategy_fails_only_under_server_side_apply() {
     if !has_tools("server_side_deployers") {
         return;
     }
@@ -125,7 +125,7 @@ fn a_claim_or_namespace_beside_a_release_is_pruned_too() {
 }
 
 #[test]
-fn the_options_of_a_whole_deployer_keep_a_claim() {
+fn deployer_level_options_prevent_pvc_deletion() {
     if !has_tools("deployer_options") {
         return;
     }
@@ -200,7 +200,7 @@ spec:
 }
 
 #[test]
-fn a_renamed_server_must_go_first_unless_a_tool_prunes_it() {
+fn renamed_deployment_gets_a_delete_first_note_unless_it_is_pruned() {
     if !has_tools("renamed_without_pruning") {
         return;
     }

@@ -30,7 +30,7 @@ fn a_first_limit_fails_if_it_is_small_or_below_the_old_request() {
 }
 
 #[test]
-fn a_first_limit_that_passes_promises_nothing() {
+fn passing_first_limit_reports_the_data_outcome_as_unknown() {
     let replica = edited(UNBOUNDED, &[(r#"--appendonly, "yes""#, r#"--replicaof, master, "6379""#)]);
     for (ruleset, before, size) in
         [("0.7", UNBOUNDED, "512Mi"), ("0.6", UNBOUNDED, "128Mi"), ("0.7", &replica, "512Mi")]

@@ -49,7 +49,7 @@ pub(super) fn init(repository: &Repository) -> String {
 }
 
 #[test]
-fn a_stand_in_chart_hides_no_server() {
+fn server_in_a_substitute_chart_is_reported_as_not_compared() {
     let Some(repository) = open("stand-in") else { return };
     let compare = || Compared::of(&repository.check("after --before before --charts charts -o json"));
     let compared = compare();
@@ -124,7 +124,7 @@ fn init_pairs_no_values_with_a_chart_that_would_hide_their_server() {
 }
 
 #[test]
-fn a_template_that_needs_a_missing_dependency_is_left_out_unless_it_holds_the_server() {
+fn template_with_a_missing_dependency_is_skipped_unless_it_defines_redis() {
     let Some(repository) = open("helper-of-dependency") else { return };
     let answer = repository.check(". --ruleset 0.7");
     assert!(answer.code == 14 && answer.err.contains("judged without templates/api.yaml"), "{}", answer.err);
@@ -135,7 +135,7 @@ fn a_template_that_needs_a_missing_dependency_is_left_out_unless_it_holds_the_se
 }
 
 #[test]
-fn init_says_when_the_gitlab_job_cannot_block_a_merge() {
+fn init_warns_if_the_gitlab_job_cannot_block_a_merge() {
     const ON_REQUESTS: &str = "if: '$CI_PIPELINE_SOURCE == \"merge_request_event\"'";
     for (pipeline, is_said) in [
         (format!("lint: {{rules: [{{{ON_REQUESTS}, changes: [deploy]}}]}}"), true),
@@ -152,7 +152,7 @@ fn init_says_when_the_gitlab_job_cannot_block_a_merge() {
 }
 
 #[test]
-fn a_copied_image_that_is_opened_fails_and_is_not_denied() {
+fn exposing_a_copied_redis_image_fails_the_check_without_a_denial() {
     let Some(repository) = open("copied-image") else { return };
     let answer = repository.check("after --before before --ruleset 0.6 --profile production -o json");
     Compared::of(&answer).fails_for("high exposed-outside", "looks like a copy of redis");
@@ -167,7 +167,7 @@ fn a_copied_image_that_is_opened_fails_and_is_not_denied() {
 }
 
 #[test]
-fn a_template_that_lacks_values_is_left_out_unless_it_holds_the_server() {
+fn template_with_missing_values_is_skipped_unless_it_defines_redis() {
     const REDIS: &str = "chart/templates/redis.yaml";
     let Some(repository) = open("pipeline-values") else { return };
     assert_eq!(repository.check(". --ruleset 0.4").code, 1);
@@ -205,7 +205,7 @@ fn a_template_that_lacks_values_is_left_out_unless_it_holds_the_server() {
 }
 
 #[test]
-fn init_excludes_a_test_and_only_offers_that_for_a_deployment() {
+fn init_excludes_test_terraform_and_only_suggests_excluding_other_terraform() {
     let Some(repository) = open("terraform") else { return };
     keep_state(&repository);
     edit(&repository, "charts/docs/values.yaml", "tag: 1", "tag: 2");
@@ -270,7 +270,7 @@ fn the_messages_on_an_application_set_name_each_application() {
 }
 
 #[test]
-fn a_retry_loop_hides_no_server() {
+fn server_is_detected_behind_a_retry_loop_in_its_start_script() {
     let Some(repository) = open("retry-loop") else { return };
     let manifest = read(&repository, "redis.yaml");
     for head in ["for attempt in $(seq 1 60); do", "n=0; while [ $n -lt 60 ]; do n=$((n+1))"] {
@@ -284,7 +284,7 @@ fn a_retry_loop_hides_no_server() {
 }
 
 #[test]
-fn the_gitlab_job_starts_no_kind_of_pipeline_that_the_project_lacks() {
+fn generated_gitlab_job_matches_the_projects_pipeline_types_and_stage() {
     const ON_REQUESTS: &str = "{if: '$CI_PIPELINE_SOURCE == \"merge_request_event\"'";
     for (pipeline, has_rules, stage) in [
         ("unit: {script: [make]}".to_owned(), false, "test"),

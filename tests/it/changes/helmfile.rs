@@ -51,7 +51,7 @@ fn a_plain_release_is_compared_with_all_its_values() {
 }
 
 #[test]
-fn a_release_that_gets_more_than_is_written_is_not_judged() {
+fn release_with_templated_or_external_values_is_not_evaluated() {
     for (old, new) in [
         ("4Gi", "'{{ .Values.size }}'"),
         ("4Gi", "'ref+vault://shop#/size'"),
@@ -92,7 +92,7 @@ fn a_remote_chart_is_needed_only_for_a_change_of_its_own_release() {
 }
 
 #[test]
-fn the_exclusion_of_a_template_takes_its_values_along() {
+fn suggested_helmfile_exclusion_includes_its_values_files() {
     let Some(repository) = open("helmfile") else { return };
     edit(&repository, "helmfile.yaml", "4.34.13", "'{{ .Values.version }}'");
     assert!(init(&repository).contains(r#"`exclude = ["/helmfile.yaml", "/config/redis.yaml"]`"#));
@@ -104,7 +104,7 @@ fn the_exclusion_of_a_template_takes_its_values_along() {
 }
 
 #[test]
-fn the_command_for_an_input_of_an_old_revision_names_no_temporary_folder() {
+fn render_command_for_an_old_revision_uses_repository_paths() {
     let Some(repository) = open("helmfile").map(super::revisions::commit) else { return };
     repository.write("helmfile.yaml", "releases: []");
     repository.write("config/redis.yaml", "{}");

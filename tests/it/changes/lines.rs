@@ -28,7 +28,7 @@ fn each_reported_change_fails_for_its_cause() {
 }
 
 #[test]
-fn a_restart_alone_fails_nothing() {
+fn restart_without_harm_passes() {
     for (name, kind, data) in [
         ("harmless-1-image-upgrade", "restarted", "loaded"),
         ("harmless-2-limit-raised", "restarted", "loaded"),
@@ -42,14 +42,14 @@ fn a_restart_alone_fails_nothing() {
 }
 
 #[test]
-fn defaults_and_a_namespace_that_are_written_out_are_no_change() {
+fn explicit_defaults_and_namespace_are_not_reported_as_changes() {
     let spelled =
         [("{memory: 1Gi}", "{memory: 1024Mi}"), ("port: 6379}]", "port: 6379, targetPort: 6379, protocol: TCP}]")];
     compare(&edited(QUEUE, &[(", namespace: shop", "")]), &edited(QUEUE, &spelled)).passes_as(&[]);
 }
 
 #[test]
-fn a_new_file_or_template_that_restarts_nothing_is_not_in_effect() {
+fn config_or_template_change_without_a_restart_is_reported_not_in_effect() {
     let mounted = "volumeMounts: [{name: conf, mountPath: /conf}]\n          args: [/conf/redis.conf, ";
     let before = edited(REDIS, &[("args: [", mounted)])
         + "      volumes: [{name: conf, configMap: {name: conf}}]\n---\n\
@@ -70,7 +70,7 @@ fn a_new_file_or_template_that_restarts_nothing_is_not_in_effect() {
 }
 
 #[test]
-fn only_new_and_worse_findings_count() {
+fn only_new_or_worse_findings_are_reported() {
     let faulty = edited(REDIS, &[("requests: {memory: 256Mi}", "requests: {memory: 128Mi}")]);
     assert!(compare(REDIS, &faulty).has("memory-request-below-limit"));
     assert!(compare("", &faulty).has("memory-request-below-limit"));
@@ -80,7 +80,7 @@ fn only_new_and_worse_findings_count() {
 }
 
 #[test]
-fn pinning_a_tag_brings_no_flaw_and_going_back_does() {
+fn known_rce_is_reported_for_a_downgrade_but_not_for_pinning_latest() {
     let with_tag = |tag: &str| edited(REDIS, &[("7.4.6", tag)]);
     compare(&with_tag("latest"), &with_tag("7.4.1")).passes_as(&["restarted"]);
     assert!(compare(&with_tag("7.4.11"), &with_tag("7.4.1")).has("image-known-rce"));
@@ -97,7 +97,7 @@ fn an_operators_resource_is_compared_by_its_workloads() {
 }
 
 #[test]
-fn every_format_for_people_has_the_lines_and_no_password() {
+fn human_readable_formats_show_the_change_summary_and_no_password() {
     let [before, after] = ["hunter2", "hunter3"].map(|password| edited(QUEUE, &[("$(REDISCLI_AUTH)", password)]));
     let repository = Repository::new(&[("old.yaml", &before), ("new.yaml", &after)]);
     let line = "restarted: StatefulSet shop/queue in new.yaml (args of container redis); its data comes back from claim data-queue-0";
@@ -111,7 +111,7 @@ fn every_format_for_people_has_the_lines_and_no_password() {
 }
 
 #[test]
-fn a_side_that_cannot_be_read_never_passes() {
+fn unreadable_old_or_new_input_fails_as_not_compared() {
     let broken = edited(QUEUE, &[("replicas: 1", "replicas: [")]);
     for compared in [compare(&broken, QUEUE), compare(QUEUE, &broken)] {
         assert_eq!((compared.code, &compared.changes[0]["kind"]), (1, &json!("not-compared")), "{compared:#?}");

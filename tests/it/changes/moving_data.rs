@@ -56,7 +56,7 @@ fn move_data(from: &Path, to: &Path) {
 }
 
 #[test]
-fn the_steps_of_the_page_take_the_data_along() {
+fn documented_migration_steps_preserve_the_data() {
     let servers = servers_at_hand("moving_data");
     let find = |version: &str| servers.iter().find(|(name, _)| name.starts_with(version)).map(|(_, program)| program);
     for from in ["redis-7.2", "redis-7.4", "redis-8.8"].into_iter().filter_map(find) {

@@ -138,7 +138,7 @@ fn compare_both_ways(edits: &[(&str, &str, &str)]) -> Option<i32> {
 }
 
 #[test]
-fn random_changes_do_the_same_harm_as_in_a_comparison_of_everything() {
+fn scoped_comparison_matches_a_full_comparison_for_random_edits() {
     let mut random = Random::for_test(78);
     for _ in 0..5 {
         let edits: Vec<_> = (0..=random.below(3)).map(|_| random.pick(&EDITS)).collect();
@@ -150,7 +150,7 @@ fn random_changes_do_the_same_harm_as_in_a_comparison_of_everything() {
 
 #[test]
 #[ignore = "renders a repository four times for each edit"]
-fn each_change_alone_does_the_same_harm() {
+fn scoped_comparison_matches_a_full_comparison_for_each_edit() {
     for edit in EDITS {
         compare_both_ways(&[edit]);
     }
@@ -179,7 +179,7 @@ fn helm_renders_a_neighbour_once_and_other_releases_not_at_all() {
 }
 
 #[test]
-fn changed_reports_the_readers_of_a_file_and_no_neighbour() {
+fn changed_flag_reports_only_workloads_that_read_the_files() {
     let Some(repository) = Repository::with_tools("changes::reach::changed", &[]) else { return };
     write(&repository, ".", &make_files(), "");
     let check = |files: &str| repository.check(&format!("--ruleset 0.4 -o json --changed {files}")).json();
@@ -201,7 +201,7 @@ fn changed_reports_the_readers_of_a_file_and_no_neighbour() {
 }
 
 #[test]
-fn an_input_that_cannot_be_judged_fails_only_if_it_is_reached() {
+fn unevaluable_input_fails_only_if_the_change_affects_it() {
     let remote = edited(
         FLUX,
         &[
@@ -248,7 +248,7 @@ fn an_input_that_cannot_be_judged_fails_only_if_it_is_reached() {
 }
 
 #[test]
-fn a_helmfile_release_is_not_reached_by_the_files_of_others() {
+fn helmfile_release_is_unaffected_by_files_of_other_releases() {
     let helmfile = "releases:\n- {name: redis, chart: bitnami/redis, values: [a.yaml, both.yaml]}\n\
                     - {name: web, chart: shop/web, values: [b.yaml, both.yaml]}\n";
     let codes = [("a.yaml", 1), ("both.yaml", 1), ("b.yaml", 0), ("web/package.json", 0)];
@@ -263,7 +263,7 @@ fn a_helmfile_release_is_not_reached_by_the_files_of_others() {
 }
 
 #[test]
-fn changed_follows_the_variables_of_a_kustomization() {
+fn changed_flag_follows_flux_substitution_variables() {
     let sync = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: a}, spec: \
                 {path: ./apps, sourceRef: {name: flux-system}, postBuild: {substituteFrom: [{kind: ConfigMap, name: tags}]}}}";
     let files = [

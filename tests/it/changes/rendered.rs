@@ -23,7 +23,7 @@ fn environments_are_paired_although_their_folders_move() {
 }
 
 #[test]
-fn a_random_checksum_is_no_change_and_a_real_one_is() {
+fn random_checksum_is_ignored_and_a_config_checksum_change_is_reported() {
     let Some(repository) = Repository::with_tools("random_checksum", &[]) else { return };
     let annotations =
         "annotations: {secret: '{{ randAlphaNum 9 | sha256sum }}', config: '{{ sha256sum .Values.config }}'}";
@@ -44,7 +44,7 @@ fn a_random_checksum_is_no_change_and_a_real_one_is() {
 }
 
 #[test]
-fn a_chart_version_that_is_not_at_hand_is_not_compared() {
+fn unavailable_chart_version_is_not_compared() {
     let release = |version: &str| {
         format!(
             "{{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {{name: redis}}, spec: {{destination: \
@@ -60,7 +60,7 @@ fn a_chart_version_that_is_not_at_hand_is_not_compared() {
 }
 
 #[test]
-fn an_environment_gets_the_values_that_it_builds_on() {
+fn environment_values_are_layered_on_their_base_values() {
     if !has_tools("layered_values") {
         return;
     }

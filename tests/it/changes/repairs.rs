@@ -16,7 +16,7 @@ fn with_maxmemory(size: &str) -> String {
 }
 
 #[test]
-fn a_first_maxmemory_passes_unless_it_is_as_bad_as_none_or_is_denied() {
+fn first_maxmemory_passes_unless_it_equals_the_limit_or_is_denied() {
     for (options, size, passes) in [
         ("--ruleset 0.7 --profile resilient", "180mb", true),
         ("--ruleset 0.6 --profile resilient", "180mb", true),
@@ -32,7 +32,7 @@ fn a_first_maxmemory_passes_unless_it_is_as_bad_as_none_or_is_denied() {
 }
 
 #[test]
-fn a_maxmemory_that_the_profile_allows_is_low() {
+fn maxmemory_allowed_by_the_profile_has_low_severity_from_ruleset_0_7() {
     let raise = |ruleset: &str| {
         let options = format!("--ruleset {ruleset} --profile resilient");
         compare_with(&options, &with_maxmemory("150mb"), &with_maxmemory("180mb"))

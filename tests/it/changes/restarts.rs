@@ -36,7 +36,7 @@ fn the_default_of_max_unavailable_is_no_change() {
 }
 
 #[test]
-fn a_password_that_changes_only_in_its_secret_is_named() {
+fn password_change_only_in_a_secret_is_reported_not_in_effect() {
     let variable = REDIS.lines().find(|line| line.contains("env:")).unwrap().trim();
     let mounted = edited(REDIS, &[(variable, "volumeMounts: [{name: auth, mountPath: /auth}]")])
         + "      volumes: [{name: auth, secret: {secretName: cache}}]\n";
@@ -80,7 +80,7 @@ fn a_random_password_is_no_change() {
 }
 
 #[test]
-fn a_line_promises_neither_pods_that_go_nor_an_unknown_format() {
+fn change_summary_reports_scale_to_zero_new_ordinals_and_unknown_formats() {
     for (edit, words) in [
         (("replicas: 1", "replicas: 0"), "changed: StatefulSet"),
         (("replicas: 1", "ordinals: {start: 1}"), "restarted: StatefulSet"),

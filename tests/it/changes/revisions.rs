@@ -40,7 +40,7 @@ fn make_shallow(repository: &Repository) {
 }
 
 #[test]
-fn a_branch_means_its_merge_base_and_a_tag_means_itself() {
+fn before_resolves_a_branch_to_its_merge_base_and_a_tag_to_its_commit() {
     let repository = committed_queue();
     upgrade_main(&repository);
     Compared::of(&repository.check("apps --before main -o json")).passes_as(&[]);
@@ -59,7 +59,7 @@ fn the_repository_is_not_touched_and_no_hook_runs() {
 }
 
 #[test]
-fn a_named_folder_is_followed_to_its_former_name() {
+fn renamed_folder_is_compared_with_its_old_path() {
     let repository = committed_queue();
     shell(&repository, "git mv apps deploy && cp -r deploy more");
     repository.write("deploy/redis.yaml", &edited(QUEUE, &[("7.4.11", "7.2.16")]));
@@ -68,7 +68,7 @@ fn a_named_folder_is_followed_to_its_former_name() {
 }
 
 #[test]
-fn the_settings_hold_for_both_states() {
+fn current_settings_apply_to_both_revisions() {
     let files = [("apps/redis.yaml", QUEUE), ("drafts/redis.yaml", QUEUE), ("plimsoll.toml", "exclude = ['/drafts']")];
     let repository = commit(Repository::new(&files));
     Compared::of(&repository.check(". --before main -o json")).passes_as(&[]);
@@ -78,7 +78,7 @@ fn the_settings_hold_for_both_states() {
 }
 
 #[test]
-fn a_link_of_the_revision_does_not_lead_out_of_it() {
+fn symlink_out_of_the_old_revision_is_not_followed() {
     let repository = committed_queue();
     repository.write("../outside/redis.yaml", &edited(QUEUE, &[("queue", "private")]));
     shell(
@@ -92,7 +92,7 @@ fn a_link_of_the_revision_does_not_lead_out_of_it() {
 }
 
 #[test]
-fn dependencies_that_git_ignores_serve_both_states() {
+fn git_ignored_chart_dependencies_are_used_for_both_revisions() {
     let chart = "{apiVersion: v2, name: shop, version: 1.0.0, \
                  dependencies: [{name: redis, version: 1.0.0, repository: 'https://charts.example.com'}]}";
     let files = [
@@ -106,7 +106,7 @@ fn dependencies_that_git_ignores_serve_both_states() {
 }
 
 #[test]
-fn a_shallow_clone_gets_the_command_that_mends_it() {
+fn shallow_clone_error_prints_a_working_fetch_command() {
     let repository = committed_queue();
     assert!(repository.check(". --before mian").err.contains("mian is no file, folder or git revision"));
     shell(&repository, "git commit -q --allow-empty -m second");
@@ -137,7 +137,7 @@ fn the_action_compares_a_shallow_merge_with_its_base() {
 }
 
 #[test]
-fn a_purpose_that_leaves_the_settings_is_reported() {
+fn purpose_removed_from_the_settings_is_reported() {
     let settings = "ruleset = '0.4'\n[[purpose]]\nvalue = 'queue'\npaths = ['apps']";
     let repository = commit(Repository::new(&[("apps/redis.yaml", QUEUE), ("plimsoll.toml", settings)]));
     shell(&repository, "git worktree add -q ../base main");
@@ -152,7 +152,7 @@ fn a_purpose_that_leaves_the_settings_is_reported() {
 }
 
 #[test]
-fn the_errors_in_gitlab_name_its_settings() {
+fn revision_errors_in_gitlab_ci_name_gitlab_settings() {
     let repository = committed_queue();
     shell(&repository, "git commit -q --allow-empty -m second");
     make_shallow(&repository);

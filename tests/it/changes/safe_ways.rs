@@ -55,7 +55,7 @@ fn the_printed_commands_change_a_statefulset_and_keep_its_claim() {
 }
 
 #[test]
-fn two_steps_change_the_strategy_under_either_apply() {
+fn advised_two_step_strategy_change_works_with_client_and_server_side_apply() {
     let Some(cluster) = shared("strategy_in_two_steps") else { return };
     let rolling = edited(&deployment(), &[("strategy: {type: Recreate}", "")]);
     for is_server_side in [false, true] {

@@ -13,7 +13,7 @@ fn sync(folder: &str) -> String {
 }
 
 #[test]
-fn a_server_that_leaves_the_resources_is_removed() {
+fn server_dropped_from_kustomization_resources_is_reported_removed() {
     if !has_tools("left_resources") {
         return;
     }
@@ -39,7 +39,7 @@ fn a_server_that_leaves_the_resources_is_removed() {
 }
 
 #[test]
-fn only_the_objects_that_leave_the_resources_are_pruned() {
+fn only_objects_dropped_from_kustomization_resources_are_pruned() {
     if !has_tools("partly_left_resources") {
         return;
     }
@@ -59,7 +59,7 @@ fn only_the_objects_that_leave_the_resources_are_pruned() {
 }
 
 #[test]
-fn each_cluster_is_followed_on_its_own() {
+fn flux_clusters_are_compared_independently() {
     if !has_tools("two_clusters") {
         return;
     }
@@ -78,7 +78,7 @@ fn each_cluster_is_followed_on_its_own() {
 }
 
 #[test]
-fn a_new_path_compares_the_two_folders() {
+fn changed_flux_path_compares_the_old_and_new_folders() {
     if !has_tools("new_path") {
         return;
     }
@@ -97,7 +97,7 @@ fn a_new_path_compares_the_two_folders() {
 }
 
 #[test]
-fn data_does_not_follow_a_new_destination() {
+fn changed_argo_destination_is_reported_as_data_loss() {
     if !has_tools("new_destination") {
         return;
     }
@@ -137,7 +137,7 @@ spec:
 }
 
 #[test]
-fn a_release_needs_no_chart_to_change_its_folder_or_interval() {
+fn helm_release_move_or_interval_change_passes_without_its_chart() {
     if !has_tools("moved_release") {
         return;
     }

@@ -76,8 +76,8 @@ fn every_object_is_stored_as_rendered_and_pruning_leaves_no_lease() {
 }
 
 #[test]
-fn reports_are_deleted_after_a_sync_without_the_audit_where_the_cluster_has_their_kind() {
-    for helm in helms("reports_are_deleted_after_a_sync_without_the_audit_where_the_cluster_has_their_kind") {
+fn cleanup_hook_depends_on_the_audit_setting_and_the_report_api() {
+    for helm in helms("cleanup_hook_depends_on_the_audit_setting_and_the_report_api") {
         let event = |more: &[&str]| {
             let objects = by_name(&template(helm, "plimsoll", SYSTEM, more).done());
             objects.get("Job/plimsoll-cleanup").map(|job| job["metadata"]["annotations"]["helm.sh/hook"].clone())

@@ -91,8 +91,8 @@ fn upgrades_keep_the_certificates_and_an_uninstall_keeps_only_policies() {
 }
 
 #[test]
-fn any_names_work_and_the_audit_outlives_the_webhook() {
-    const TEST: &str = "any_names_work_and_the_audit_outlives_the_webhook";
+fn unusual_release_names_install_and_disabling_the_webhook_keeps_the_audit() {
+    const TEST: &str = "unusual_release_names_install_and_disabling_the_webhook_keeps_the_audit";
     const LONGEST: &str = "1.a-release-name-that-is-as-long-as-helm-allows-it-be";
     let Some(cluster) = exclusive(TEST) else { return };
     for (helm, (name, namespace)) in helms(TEST).into_iter().zip([(LONGEST, "123"), ("true", "no")]) {
@@ -144,8 +144,8 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
 }
 
 #[test]
-fn plain_manifests_upgrade_and_their_webhook_goes_without_the_audit() {
-    let Some(cluster) = exclusive("plain_manifests_upgrade_and_their_webhook_goes_without_the_audit") else { return };
+fn plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit() {
+    let Some(cluster) = exclusive("plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit") else { return };
     install_before_the_chart(&cluster);
     let before = certificates(&cluster);
     run_documented(&cluster, "kubectl", "docs/reference/certificates.md", "last-applied-configuration-", &[]);

@@ -17,8 +17,8 @@ fn remove(release: &ChartRelease) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn rollbacks_cross_the_audit_in_both_directions() {
-    const TEST: &str = "rollbacks_cross_the_audit_in_both_directions";
+fn helm_rollback_enables_and_disables_the_audit() {
+    const TEST: &str = "helm_rollback_enables_and_disables_the_audit";
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
         for starts_with_audit in [true, false] {
@@ -56,8 +56,8 @@ fn edit_selectors_as_aks(cluster: &ControlPlane) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_webhooks_opt_out_of_aks_and_an_upgrade_keeps_its_earlier_edits() {
-    const TEST: &str = "the_webhooks_opt_out_of_aks_and_an_upgrade_keeps_its_earlier_edits";
+fn webhooks_disable_the_aks_enforcer_and_upgrade_after_its_selector_edits() {
+    const TEST: &str = "webhooks_disable_the_aks_enforcer_and_upgrade_after_its_selector_edits";
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
         let release = ChartRelease::usual(&cluster, helm);
@@ -124,8 +124,8 @@ fn a_drain_waits_only_for_the_last_ready_replica_under_enforce() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_notes_name_the_next_step_and_a_failed_test_leaves_nothing() {
-    const TEST: &str = "the_notes_name_the_next_step_and_a_failed_test_leaves_nothing";
+fn notes_name_the_next_step_and_uninstall_cleans_up_a_failed_helm_test() {
+    const TEST: &str = "notes_name_the_next_step_and_uninstall_cleans_up_a_failed_helm_test";
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
         let release = ChartRelease::usual(&cluster, helm);

@@ -21,8 +21,8 @@ fn uid(cluster: &ControlPlane, policy: &str) -> Value {
 }
 
 #[test]
-fn policies_follow_the_values_from_the_first_install_on() {
-    const TEST: &str = "policies_follow_the_values_from_the_first_install_on";
+fn policies_match_the_values_across_install_upgrade_and_rollback() {
+    const TEST: &str = "policies_match_the_values_across_install_upgrade_and_rollback";
     const AFTER_FIRST: &str = "changed:2cache dropped:3 kept:1";
     const AFTER_SECOND: &str = "added:4 changed:20 kept:1";
     let Some(cluster) = exclusive(TEST) else { return };

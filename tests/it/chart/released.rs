@@ -83,8 +83,8 @@ fn the_recorded_values_set_every_key_of_the_schema() {
 }
 
 #[test]
-fn every_text_and_number_reaches_an_object() {
-    for helm in helms("every_text_and_number_reaches_an_object") {
+fn every_string_and_number_value_appears_in_a_rendered_object() {
+    for helm in helms("every_string_and_number_value_appears_in_a_rendered_object") {
         for (release, name) in VALUES {
             let values = read_values(release, &format!("values/{name}"));
             let rendered = render(helm, CHART, &values).unwrap();
@@ -112,8 +112,8 @@ fn every_text_and_number_reaches_an_object() {
 }
 
 #[test]
-fn every_switch_changes_the_objects() {
-    let Some(helm) = helms("every_switch_changes_the_objects").pop() else { return };
+fn every_boolean_value_changes_the_rendered_objects() {
+    let Some(helm) = helms("every_boolean_value_changes_the_rendered_objects").pop() else { return };
     for (release, name) in VALUES {
         let values = read_values(release, &format!("values/{name}"));
         let rendered = render(helm, CHART, &values).unwrap();

@@ -107,8 +107,8 @@ fn the_chart_and_generate_manifests_give_the_same_objects() {
 }
 
 #[test]
-fn both_refuse_a_label_that_would_not_do_what_it_says() {
-    let Some(helm) = helms("both_refuse_a_label_that_would_not_do_what_it_says").pop() else { return };
+fn chart_and_generate_reject_an_invalid_enforce_label() {
+    let Some(helm) = helms("chart_and_generate_reject_an_invalid_enforce_label").pop() else { return };
     for (mode, label, reason) in [
         ("enforce", "wave=1", "for the other namespaces"),
         ("observe", "wave", "KEY=VALUE"),
@@ -147,8 +147,8 @@ fn the_newest_ruleset_needs_no_quotes() {
 }
 
 #[test]
-fn the_notes_give_the_audit_the_installed_settings() {
-    const TEST: &str = "the_notes_give_the_audit_the_installed_settings";
+fn notes_print_an_audit_command_with_the_installed_settings() {
+    const TEST: &str = "notes_print_an_audit_command_with_the_installed_settings";
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
         for label in ["--set=enforceLabel=", "--set=enforceLabel=a=b"] {
@@ -164,9 +164,9 @@ fn the_notes_give_the_audit_the_installed_settings() {
 }
 
 #[test]
-fn it_renders_the_same_twice_and_with_either_helm() {
+fn chart_renders_deterministically_with_either_helm_version() {
     let mut renderings = Vec::new();
-    for helm in helms("it_renders_the_same_twice_and_with_either_helm") {
+    for helm in helms("chart_renders_deterministically_with_either_helm_version") {
         let [first, second] = [1, 2].map(|_| template(helm, "plimsoll", "guard", &["--set", EVERYTHING]).done());
         assert_eq!(first, second);
         renderings.push(by_name(&first));
@@ -177,8 +177,8 @@ fn it_renders_the_same_twice_and_with_either_helm() {
 }
 
 #[test]
-fn mistakes_are_refused_with_the_name_of_the_value() {
-    for helm in helms("mistakes_are_refused_with_the_name_of_the_value") {
+fn invalid_values_are_rejected_with_the_key_name() {
+    for helm in helms("invalid_values_are_rejected_with_the_key_name") {
         for (values, named) in [
             ("mode=enforced", "mode"),
             ("profile=prod", "profile"),
@@ -209,11 +209,11 @@ fn mistakes_are_refused_with_the_name_of_the_value() {
 }
 
 #[test]
-fn values_reach_the_objects() {
+fn chart_values_appear_in_the_rendered_objects() {
     const VALUES: &str = "excludedNamespaces={legacy,kube-system},hostNetwork=true,ports.webhook=10260,replicas=3,\
         nodeSelector.pool=system,tolerations[0].operator=Exists,priorityClassName=high,image.pullSecrets={pull},\
         networkPolicy.webhookFrom[0].ipBlock.cidr=192.0.2.10/32,alerts.labels.release=prometheus";
-    for helm in helms("values_reach_the_objects") {
+    for helm in helms("chart_values_appear_in_the_rendered_objects") {
         let objects = render(helm, &format!("{EVERYTHING},{VALUES}"));
         let selector = &objects["ValidatingWebhookConfiguration/plimsoll"]["webhooks"][0]["namespaceSelector"];
         assert_eq!(selector["matchExpressions"][0]["values"], json!(["kube-system", "guard", "legacy"]));

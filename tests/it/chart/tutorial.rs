@@ -16,12 +16,12 @@ use crate::support::left_out::left_out;
 const BINARY: &str = env!("CARGO_BIN_EXE_plimsoll");
 
 #[test]
-fn the_tutorial_prints_what_it_shows() {
+fn tutorial_commands_print_the_documented_output() {
     // A control plane of its own, since the tutorial deletes the namespace that the other tests install into.
     let tools = tool("helm").and(tool("kube-controller-manager"));
     let cluster = match tools.and_then(|_| ControlPlane::start("tutorial", &Place::here())) {
         Ok(cluster) => cluster,
-        Err(why) => return left_out("the_tutorial_prints_what_it_shows", &why),
+        Err(why) => return left_out("tutorial_commands_print_the_documented_output", &why),
     };
     let folder = tempfile::tempdir().unwrap();
     let mut webhook = None;

@@ -3,7 +3,7 @@
 use crate::support::command::plimsoll;
 
 #[test]
-fn nothing_is_written_without_a_terminal_or_yes() {
+fn apply_and_undo_need_a_terminal_or_yes() {
     for flags in [&["--apply"][..], &["--apply", "--now"], &["--undo"]] {
         let answer = plimsoll(&[&["adopt", "-A", "--kubeconfig", "absent"], flags].concat());
         assert_eq!(answer.code, 2);
@@ -12,7 +12,7 @@ fn nothing_is_written_without_a_terminal_or_yes() {
 }
 
 #[test]
-fn wrong_arguments_are_named() {
+fn invalid_arguments_exit_2_with_a_hint() {
     for (arguments, words) in [
         (&["adopt", "--now"][..], "--apply"),
         (&["adopt", "cache"], "write sts/NAME"),

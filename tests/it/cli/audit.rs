@@ -7,14 +7,14 @@ use crate::support::statefulset::statefulset;
 
 /// The finding says `deny`, and what runs goes on: both have to be told.
 #[test]
-fn what_runs_and_could_not_be_made_anew_is_named() {
+fn audit_lists_workloads_that_would_be_denied_on_create() {
     let answer = plimsoll(&["audit", "--from-dump", "tests/fixtures/cases/equals.yaml"]);
     let says = "1 would be refused if created today\n  config-not-accepted (1): x/equals\n";
     assert!(answer.out.contains(says), "{}", answer.out);
 }
 
 #[test]
-fn all_namespaces_of_a_dump_win_over_one() {
+fn all_namespaces_flag_overrides_namespace_flag_for_a_dump() {
     let audit = |more: &[&str]| plimsoll(&[&["audit", "--from-dump", "tests/fixtures/stored"], more].concat()).out;
     assert!(!audit(&["-n", "elsewhere"]).contains("StatefulSet shop/cart"));
     assert_eq!(audit(&["-n", "elsewhere", "-A"]), audit(&["-A"]));
@@ -22,7 +22,7 @@ fn all_namespaces_of_a_dump_win_over_one() {
 }
 
 #[test]
-fn labels_select_among_saved_workloads() {
+fn label_selector_filters_dumped_workloads() {
     let dump = json!(["cart", "ledger"].map(|name| statefulset(name).namespace("shop").label("team", name).build()));
     let audit = |selector| piped(&["audit", "--from-dump", "-", "-l", selector], dump.to_string());
     let selected = audit("team notin (cart)").out;
@@ -31,7 +31,7 @@ fn labels_select_among_saved_workloads() {
 }
 
 #[test]
-fn saved_nodes_count_where_all_namespaces_were_saved() {
+fn dumped_nodes_are_reported_only_with_all_namespaces() {
     let status = json!({"allocatable": {"memory": "4Gi"}});
     let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}, "status": status});
     let dump = json!([node, statefulset("web").image("nginx").request("1Gi").build_pod()]).to_string();
@@ -41,13 +41,13 @@ fn saved_nodes_count_where_all_namespaces_were_saved() {
 }
 
 #[test]
-fn what_is_saved_and_not_judged_is_named() {
+fn unsupported_operator_in_a_dump_fails_a_strict_audit() {
     let answer = plimsoll(&["audit", "--strict", "--from-dump", "tests/fixtures/cases/operators/other-operator.yaml"]);
     assert!(answer.code == 1 && answer.err.contains("is not supported"), "{}", answer.err);
 }
 
 #[test]
-fn nothing_is_said_to_be_left_of_a_quota_that_nobody_counted() {
+fn quota_without_status_is_reported_as_not_counted_yet() {
     let (metadata, spec) = (json!({"name": "team", "namespace": "shop"}), json!({"hard": {"memory": "4Gi"}}));
     let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": spec});
     let dump = json!([quota, statefulset("cart").namespace("shop").build()]);
@@ -56,7 +56,7 @@ fn nothing_is_said_to_be_left_of_a_quota_that_nobody_counted() {
 }
 
 #[test]
-fn a_fix_restarts_nothing_where_no_pod_runs() {
+fn restart_note_is_omitted_for_zero_replicas() {
     for replicas in [0, 1] {
         let set = statefulset("cart").namespace("shop").request("256Mi").replicas(replicas).build();
         let said = piped(&["audit", "--from-dump", "-"], set.to_string()).out;
@@ -65,7 +65,7 @@ fn a_fix_restarts_nothing_where_no_pod_runs() {
 }
 
 #[test]
-fn a_maxmemory_that_a_new_workload_would_get_is_no_denial_in_the_forecast() {
+fn missing_maxmemory_fixed_on_create_is_not_forecast_as_a_denial() {
     let mut set = statefulset("cart").namespace("shop").limit("1Gi").build();
     set["metadata"]["uid"] = json!("1");
     set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--save", ""]);
@@ -76,7 +76,7 @@ fn a_maxmemory_that_a_new_workload_would_get_is_no_denial_in_the_forecast() {
 }
 
 #[test]
-fn adoption_promises_what_the_rollout_of_an_adopted_workload_does() {
+fn adoptable_rules_match_the_rules_patched_after_adoption() {
     let defaults = json!({"type": "Container", "default": {"memory": "512Mi"}, "defaultRequest": {"memory": "128Mi"}});
     let metadata = json!({"name": "defaults", "namespace": "shop"});
     let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": metadata, "spec": {"limits": [defaults]}});

@@ -44,7 +44,7 @@ fn assert_has(text: &impl ToString, words: &str) {
 }
 
 #[test]
-fn the_borne_rate_is_a_fact_in_every_command() {
+fn snapshot_oom_write_rate_is_shown_by_check_inspect_and_size() {
     const FACT: &str = "OOM kill above about 4000 writes/s";
     let report = check(&read("saves-by-default"), &["--profile", "production", "--ruleset", "0.3"]);
     let [missing] = found(&report, "store", &MEMORY_RULES)[..] else { panic!("{report}") };
@@ -62,7 +62,7 @@ fn the_borne_rate_is_a_fact_in_every_command() {
 }
 
 #[test]
-fn the_policys_rate_is_a_finding_only_above_the_borne_one() {
+fn policy_write_rate_is_reported_only_above_the_oom_threshold() {
     let fixed = read("saves-by-default").replace("--requirepass", "--maxmemory, 384mb, --requirepass");
     for (rate, count) in [(4000, 0), (4100, 1)] {
         let spec = format!("maxmemory: {{writesPerSecond: {rate}}}");
@@ -78,7 +78,7 @@ fn the_policys_rate_is_a_finding_only_above_the_borne_one() {
 }
 
 #[test]
-fn the_webhook_warns_of_the_server_as_it_patched_it() {
+fn burst_warning_uses_the_patched_workload_and_skips_baseline() {
     let mut replica = documents(&read("replica-buffer")).pop().unwrap();
     replica["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "64Mi"}});
     for (set, cure) in [
@@ -94,7 +94,7 @@ fn the_webhook_warns_of_the_server_as_it_patched_it() {
 }
 
 #[test]
-fn the_new_finding_fails_a_run_only_under_its_ruleset() {
+fn burst_finding_fails_a_run_only_from_ruleset_0_3() {
     let fixed = read("subscriber-buffer").replace("--save", "--maxmemory, 96mb, --save");
     for (name, ruleset, code) in [("none", "", 0), ("2", "ruleset: \"0.2\"", 0), ("3", "ruleset: \"0.3\"", 12)] {
         let policy = policy_file(&format!("burst-ruleset-{name}"), &only("production", &[RULE], ruleset));
@@ -110,7 +110,7 @@ fn the_new_finding_fails_a_run_only_under_its_ruleset() {
 }
 
 #[test]
-fn a_peak_that_admission_does_not_see_is_not_called_fixed() {
+fn fork_headroom_across_two_workloads_has_action_audit() {
     let bounded = read("master-seen-as-standalone").replace(r#"--save, """#, r#"--save, "", --maxmemory, 768mb"#);
     let report = check(&bounded, &[]);
     for name in ["store", "store-replica"] {
@@ -119,7 +119,7 @@ fn a_peak_that_admission_does_not_see_is_not_called_fixed() {
 }
 
 #[test]
-fn a_master_counts_its_replicas_in_another_workload() {
+fn master_sizing_counts_replicas_in_another_workload() {
     let report = check(&read("master-seen-as-standalone"), &["--policy", &path("headroom-policy")]);
     for name in ["store", "store-replica"] {
         assert_has(&found(&report, name, &["maxmemory-missing"])[0]["fix"], "--maxmemory 655mb");
@@ -134,7 +134,7 @@ fn a_master_counts_its_replicas_in_another_workload() {
 }
 
 #[test]
-fn headroom_says_so_where_no_maxmemory_leaves_room_for_a_replica() {
+fn derived_headroom_advises_a_smaller_replica_buffer_if_none_fits() {
     let spec = "maxmemory: {derive: headroom}";
     let policy = policy_file("burst-headroom", &only("baseline", &MEMORY_RULES, spec));
     let report = check(&read("replica-buffer"), &["--policy", &policy]);
@@ -147,7 +147,7 @@ fn headroom_says_so_where_no_maxmemory_leaves_room_for_a_replica() {
 }
 
 #[test]
-fn headroom_bounds_the_replica_under_the_new_ruleset_and_resilient_hears_nothing() {
+fn headroom_caps_the_replica_buffer_and_resilient_has_no_burst_finding() {
     let spec = "ruleset: \"0.3\"\nmaxmemory: {derive: headroom}";
     let rules = [&MEMORY_RULES[..], &["replica-buffer-not-sized", "subscriber-buffer-not-sized"]].concat();
     let mut namespace = Namespace::with_only("production", &rules);
@@ -168,7 +168,7 @@ fn headroom_bounds_the_replica_under_the_new_ruleset_and_resilient_hears_nothing
 }
 
 #[test]
-fn a_probe_counts_the_cpu_limit() {
+fn liveness_load_time_accounts_for_the_cpu_limit() {
     let report = check(&read("probe-slow-cpu"), &["--profile", "production", "--ruleset", "0.2"]);
     let finding = found(&report, "store", &["liveness-fails-while-loading"])[0];
     assert_has(finding, "takes about 41 s at the CPU limit 100m");
@@ -176,7 +176,7 @@ fn a_probe_counts_the_cpu_limit() {
 }
 
 #[test]
-fn a_limit_below_the_old_dump_is_not_called_fixed() {
+fn lowering_the_limit_below_the_old_maxmemory_warns() {
     let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing", "memory-limit-below-data"]);
     let (stored, _) = namespace.apply(&set_of("limit-lowered"), None);
     let mut lowered = (*stored).clone();
@@ -193,7 +193,7 @@ fn maxmemory_of(set: &Value) -> &Value {
 
 /// The values are those that 0.2.0 derived: one is lower than today's, and one higher.
 #[test]
-fn a_stored_headroom_changes_only_with_its_limit() {
+fn stored_headroom_maxmemory_is_rederived_only_when_the_limit_changes() {
     for (rate, cpu, old) in [(5000, "1", "481mb"), (200, "100m", "768mb")] {
         for overrides in [false, true] {
             let spec = format!("maxmemory: {{derive: headroom, writesPerSecond: {rate}, override: {overrides}}}");
@@ -224,7 +224,7 @@ fn a_stored_headroom_changes_only_with_its_limit() {
 
 /// Every run with a maxmemory in which a reader was slow becomes a workload.
 #[test]
-fn every_measured_death_by_a_slow_reader_is_foretold() {
+fn burst_rule_predicts_every_measured_oom_kill_by_a_slow_reader() {
     let causes =
         [("replica-stall", "stalled replica"), ("slow-subscriber", "slow subscriber"), ("pipelines", "pipelines")];
     let table = fs::read_to_string(root().join("tests/data/survival.tsv")).unwrap();

@@ -18,7 +18,7 @@ fn shell(repository: &Repository, command: &str) -> Answer {
 }
 
 #[test]
-fn a_finding_has_its_rule_its_place_its_effect_and_its_fix() {
+fn brief_finding_shows_rule_location_effect_and_fix() {
     let out = unbounded().check("redis.yaml -n shop --ruleset 0.4").out;
     let expected = "\
 Deployment shop/cache
@@ -33,7 +33,7 @@ Deployment shop/cache
 }
 
 #[test]
-fn a_step_that_fix_leaves_to_unsafe_is_not_called_safe() {
+fn large_request_increase_is_labelled_unsafe() {
     let master = REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 4Gi}").replace("cache", "cart-master");
     let replica = master.replace("master", "replica").replace("4Gi", "2Gi");
     let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
@@ -57,7 +57,7 @@ fn details_are_shown_on_request_and_under_older_rulesets() {
 }
 
 #[test]
-fn other_formats_keep_the_usual_sentences() {
+fn non_text_formats_keep_the_detailed_messages() {
     let repository = unbounded();
     for format in ["json", "sarif", "csv", "junit", "github"] {
         let out = repository.check(&format!(". --ruleset 0.4 -o {format}")).out;
@@ -66,14 +66,14 @@ fn other_formats_keep_the_usual_sentences() {
 }
 
 #[test]
-fn a_request_that_kubernetes_refuses_is_no_risk_of_eviction() {
+fn request_above_the_limit_is_reported_as_refused_by_kubernetes() {
     let manifest = REDIS.replace("requests: {memory: 256Mi}", "requests: {memory: 1Gi}");
     let out = Repository::new(&[("redis.yaml", &manifest)]).check(". --ruleset 0.4").out;
     assert!(out.contains("which Kubernetes refuses\n"), "{out}");
 }
 
 #[test]
-fn an_audit_is_brief_too_and_calls_no_maxmemory_safe_for_a_running_server() {
+fn brief_audit_does_not_label_a_first_maxmemory_safe() {
     let repository = unbounded();
     let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4").out;
     assert!(out.contains("maxmemory-missing  /spec/template/spec/containers/0\n"), "{out}");
@@ -83,7 +83,7 @@ fn an_audit_is_brief_too_and_calls_no_maxmemory_safe_for_a_running_server() {
 }
 
 #[test]
-fn the_suggested_command_repairs_what_was_found() {
+fn suggested_fix_command_resolves_the_findings() {
     let repository = unbounded();
     let options = "--exclude 'old *' --no-render --profile resilient --ruleset 0.4";
     let check = format!("plimsoll check --all {options} --threshold=high .");
@@ -96,7 +96,7 @@ fn the_suggested_command_repairs_what_was_found() {
 }
 
 #[test]
-fn a_chart_is_named_and_its_set_values_are_not_repeated() {
+fn brief_output_names_the_chart_and_redacts_set_values() {
     let template = REDIS.replace(", --maxmemory, 192mb", "");
     let files = [("Chart.yaml", "apiVersion: v2\nname: cache\nversion: 1.0.0\n"), ("templates/redis.yaml", &template)];
     let Some(repository) = Repository::with_tools("brief::chart", &files) else { return };
@@ -106,7 +106,7 @@ fn a_chart_is_named_and_its_set_values_are_not_repeated() {
 }
 
 #[test]
-fn the_same_fault_in_a_replica_is_brief_too() {
+fn replica_with_the_same_finding_gets_a_one_line_fix() {
     let master = REDIS.replace(", --maxmemory, 192mb", "").replace("cache", "cart-master");
     let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
     let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;

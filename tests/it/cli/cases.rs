@@ -31,7 +31,7 @@ fn is_silent_on(answer: &Answer, parts: &[&str]) {
 }
 
 #[test]
-fn what_is_not_judged_as_it_stands_is_named_once() {
+fn unsupported_kinds_and_removed_api_versions_are_reported_once() {
     let unknown = "DaemonSet shop/cart: may run Redis, but a DaemonSet of apps.kruise.io/v1alpha1 is not judged";
     for (case, said) in [
         ("kinds/unknown-kind.yaml", unknown),
@@ -97,7 +97,7 @@ fn no_patch_is_promised_for_a_version_that_is_not_served() {
 }
 
 #[test]
-fn what_is_wrong_with_yaml_is_said_whatever_else_is() {
+fn duplicate_keys_and_merge_conflicts_are_not_misdiagnosed() {
     let twice = run("check", "yaml/duplicate-key-beside-braces.yaml");
     says(
         &twice,
@@ -117,14 +117,14 @@ fn two_objects_of_one_name_in_a_folder_are_both_judged() {
 }
 
 #[test]
-fn a_set_and_the_sentinels_that_watch_it_are_one_topology() {
+fn servers_and_their_separate_sentinels_form_one_topology() {
     let answer = run("inspect", "topology/sentinel-in-own-deployment.yaml");
     assert_eq!(answer.out.matches("topology        sentinel, 3 replicas").count(), 2, "{}", answer.out);
     says(&answer, &["those of Deployment shop/watch"]);
 }
 
 #[test]
-fn sentinels_of_one_master_are_one_set_wherever_they_run() {
+fn sentinels_of_one_master_are_counted_across_workloads() {
     for case in ["a-sentinel-in-each-zone", "sentinels-beside-servers-and-an-arbiter"] {
         let path = format!("tests/fixtures/cases/topology/{case}.yaml");
         let answer = plimsoll(&["check", "--profile", "production", &path]);
@@ -139,7 +139,7 @@ fn sentinels_of_one_master_are_one_set_wherever_they_run() {
 }
 
 #[test]
-fn what_is_filled_in_later_is_neither_wrong_nor_missing() {
+fn memory_placeholder_is_unknown_not_invalid_or_missing() {
     for memory in ["${REDIS_MEM}", "{{ redis_mem }}"] {
         let resources = json!({"requests": {"memory": memory}, "limits": {"memory": memory}});
         let mut set = statefulset("cart").args(&["--maxmemory", "700mb"]).build();
@@ -151,7 +151,7 @@ fn what_is_filled_in_later_is_neither_wrong_nor_missing() {
 }
 
 #[test]
-fn what_is_no_text_is_told_as_that_alone() {
+fn boolean_argument_is_reported_only_as_a_type_error() {
     let mut set = statefulset("cart").args(&["--maxmemory", "700mb", "--appendonly"]).build();
     set["spec"]["template"]["spec"]["containers"][0]["args"].as_array_mut().unwrap().push(json!(false));
     let answer = piped(&["check", "-"], set.to_string());
@@ -160,7 +160,7 @@ fn what_is_no_text_is_told_as_that_alone() {
 }
 
 #[test]
-fn a_key_that_is_not_there_is_named() {
+fn missing_config_map_key_is_reported_and_binary_data_is_read() {
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"redis.config": "maxmemory 700mb"}});
     let volume = json!({"name": "c", "configMap": {"name": "c"}});
     let items =
@@ -187,7 +187,7 @@ fn a_key_that_is_not_there_is_named() {
 }
 
 #[test]
-fn messages_say_what_is_known_and_no_more() {
+fn messages_on_unseen_services_and_volumes_do_not_claim_absence() {
     let service = run("check", "messages/service-not-among-files.yaml");
     says(&service, &["low     governing-service-missing", "Service redis, which is not among the files given"]);
     is_silent_on(&service, &["not in the namespace", "high"]);
@@ -200,7 +200,7 @@ fn messages_say_what_is_known_and_no_more() {
 }
 
 #[test]
-fn amounts_that_stand_in_the_wrong_place_are_named() {
+fn misplaced_memory_and_cpu_fields_are_reported() {
     let answer = run("check", "incidents/misplaced-resources.yaml");
     says(&answer, &["container redis", "memory-limit-missing", "memory-request-missing"]);
     for (line, field) in [("17:21", "memory"), ("18:18", "cpu")] {
@@ -212,7 +212,7 @@ fn amounts_that_stand_in_the_wrong_place_are_named() {
 }
 
 #[test]
-fn what_a_limit_range_gives_is_shown_with_its_origin() {
+fn inspect_shows_limit_range_defaults_with_their_origin() {
     let answer = run("inspect", "incidents/limit-range-defaults.yaml");
     let given = "request 128Mi, limit 512Mi, from LimitRange team-a/defaults /spec/limits/0 (";
     says(&answer, &[given, "incidents/limit-range-defaults.yaml:5:"]);
@@ -220,7 +220,7 @@ fn what_a_limit_range_gives_is_shown_with_its_origin() {
 
 /// The right value of each start and image stands in the first line of its file.
 #[test]
-fn starts_of_incidents_are_read_right() {
+fn start_commands_from_incidents_are_modelled_correctly() {
     let cgroup = run("check", "incidents/maxmemory-from-cgroup.yaml");
     says(&cgroup, &["cannot determine maxmemory: depends on the value that maxmemory gets at startup"]);
     is_silent_on(&cgroup, &["maxmemory-missing", "fix (safe)", "maxmemory-policy", "refuse"]);
@@ -236,7 +236,7 @@ fn starts_of_incidents_are_read_right() {
 }
 
 #[test]
-fn a_sentinel_that_watches_a_host_name_is_refused() {
+fn sentinel_monitoring_a_hostname_without_resolve_hostnames_is_denied() {
     let answer = run("check", "config/sentinel-hostname.yaml");
     says(
         &answer,
@@ -245,7 +245,7 @@ fn a_sentinel_that_watches_a_host_name_is_refused() {
 }
 
 #[test]
-fn a_sentinel_before_redis_6_2_needs_no_line_for_a_host_name() {
+fn sentinel_before_redis_6_2_needs_no_resolve_hostnames() {
     let case = std::fs::read_to_string("tests/fixtures/cases/config/sentinel-hostname.yaml").unwrap();
     let answer = piped(&["check", "-"], case.replace("redis:6.2.14", "redis:6.0.20"));
     says(&answer, &["finding"]);
@@ -253,7 +253,7 @@ fn a_sentinel_before_redis_6_2_needs_no_line_for_a_host_name() {
 }
 
 #[test]
-fn a_limit_range_may_ask_for_less_than_it_allows() {
+fn limit_range_default_request_below_its_limit_is_reported() {
     let answer = run("check", "incidents/limit-range-defaults.yaml");
     says(&answer, &["memory request 128Mi is below the limit 512Mi; a LimitRange gives both", "maxmemory-above-ratio"]);
 }
@@ -269,7 +269,7 @@ fn said_of(fields: &Value) -> Answer {
 }
 
 #[test]
-fn what_may_be_set_out_of_sight_is_not_missing() {
+fn maxmemory_from_an_unread_source_is_unknown_not_missing() {
     let secret = json!([{"secretRef": {"name": "flags"}}]);
     for (fields, needs) in [
         (json!({"image": "bitnami/redis:8.0", "envFrom": secret}), "depends on the value of REDIS_EXTRA_FLAGS"),
@@ -287,7 +287,7 @@ fn what_may_be_set_out_of_sight_is_not_missing() {
 }
 
 #[test]
-fn a_program_that_may_start_a_server_is_told_of() {
+fn unknown_launcher_is_reported_as_a_possible_redis_server() {
     for command in [
         json!(["/usr/local/bin/start-redis.sh"]),
         json!(["perl", "-e", "exec 'redis-server'"]),

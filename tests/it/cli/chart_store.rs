@@ -35,7 +35,7 @@ fn message(repository: &Repository, arguments: &str) -> String {
 }
 
 #[test]
-fn the_wanted_version_is_taken_and_another_is_named_in_the_finding() {
+fn matching_chart_version_is_used_and_a_substitute_is_disclosed() {
     let Some(repository) = Repository::with_tools("chart_store::versions", &[]) else { return };
     for version in ["1.0.0", "1.4.0", "4.0.0"] {
         add_chart(&repository, &format!("../charts/{version}"), version, "https://github.com/ours/charts");
@@ -58,7 +58,7 @@ fn the_wanted_version_is_taken_and_another_is_named_in_the_finding() {
 }
 
 #[test]
-fn a_chart_of_another_publisher_is_no_proof() {
+fn chart_from_another_publisher_is_flagged_or_rejected() {
     let Some(repository) = Repository::with_tools("chart_store::publishers", &[]) else { return };
     add_chart(&repository, "../charts/redis", "1.0.0", "https://github.com/others/charts");
     ask_for(&repository, "1.0.0");
@@ -125,7 +125,7 @@ fn a_bad_folder_or_archive_is_a_usage_error() {
 }
 
 #[test]
-fn a_repository_names_no_charts_outside_itself() {
+fn charts_setting_cannot_point_outside_the_repository() {
     let repository = Repository::new(&[("cache.yaml", REDIS), ("vendor/.keep", "")]);
     add_chart(&repository, "../charts/redis", "1.0.0", "");
     std::os::unix::fs::symlink("../../charts/redis", repository.root().join("vendor/redis")).unwrap();
@@ -209,7 +209,7 @@ fn a_chart_that_nests_too_deep_is_refused_with_the_limit() {
 }
 
 #[test]
-fn later_runs_use_a_download_but_only_for_its_address() {
+fn downloaded_chart_is_cached_per_repository_url() {
     let Some(repository) = Repository::with_tools("chart_store::cache", &[]) else { return };
     let (url, requests) = serve();
     repository.write("flux.yaml", &FLUX.replace("ADDRESS", &url));

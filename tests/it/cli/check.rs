@@ -72,7 +72,7 @@ pub(super) fn exits(answer: &Answer, code: i32) {
 }
 
 #[test]
-fn text_is_for_people() {
+fn text_output_matches_the_snapshot() {
     let rules = ["maxmemory-above-ratio", "probe-timeout-short", "governing-service-not-headless"];
     let policy = file_with_only("baseline", &rules);
     let answer = plimsoll(&["check", LEDGER, "--policy", &policy]);
@@ -82,7 +82,7 @@ fn text_is_for_people() {
 }
 
 #[test]
-fn json_keeps_its_contract() {
+fn json_output_matches_its_schema_and_expected_fields() {
     let answer = plimsoll(&["check", "-o", "json", LEDGER]);
     let json = answer.json();
     conforms(&json, "check.schema.json");
@@ -104,7 +104,7 @@ fn json_keeps_its_contract() {
 }
 
 #[test]
-fn a_conforming_answer_for_every_kind_of_finding() {
+fn json_with_unknown_suppressed_or_no_findings_matches_the_schema() {
     let mut hidden = statefulset("hidden").args(&["/conf/redis.conf"]).build();
     hidden["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "governing-service-missing"});
     let answer = check(&[hidden], &["-o", "json"]);
@@ -117,7 +117,7 @@ fn a_conforming_answer_for_every_kind_of_finding() {
 }
 
 #[test]
-fn a_pipe_a_file_and_a_list_say_the_same() {
+fn stdin_file_and_list_input_give_the_same_findings() {
     let text = fs::read_to_string(crate::support::command::root().join(LEDGER)).unwrap();
     let file = plimsoll(&["check", "-o", "json", LEDGER]);
     let pipe = piped(&["check", "-o", "json"], text.as_str());
@@ -166,7 +166,7 @@ fn unknown_facts_are_info_and_under_strict_an_error() {
 }
 
 #[test]
-fn nothing_readable_is_not_nothing_wrong() {
+fn empty_or_unreadable_input_exits_3() {
     for input in ["", "a: 1\n", "# only a comment\n", "{{ template }}\n", "\u{0}"] {
         exits(&piped(&["check"], input), 3);
         exits(&piped(&["inspect"], input), 3);
@@ -183,7 +183,7 @@ fn nothing_readable_is_not_nothing_wrong() {
 }
 
 #[test]
-fn diagnostics_in_arguments_are_2_whatever_was_found() {
+fn invalid_arguments_exit_2_regardless_of_findings() {
     for wrong in [
         &["check", LEDGER, "--profile", "strict"][..],
         &["check", LEDGER, "--policy", "absent.yaml"],
@@ -201,7 +201,7 @@ fn diagnostics_in_arguments_are_2_whatever_was_found() {
 
 /// A typo in a pipeline must not look like a clean bill.
 #[test]
-fn a_path_that_is_not_there_is_no_success() {
+fn missing_path_fails_the_run_but_broken_yaml_only_under_strict() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str| {
         let path = folder.path().join(name);
@@ -224,7 +224,7 @@ fn a_path_that_is_not_there_is_no_success() {
 }
 
 #[test]
-fn what_does_not_count_is_told() {
+fn unapplied_policies_are_reported() {
     let folder = tempfile::tempdir().unwrap();
     let policy = folder.path().join("policy.yaml");
     let text = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: gold}\n\
@@ -276,7 +276,7 @@ fn profiles_and_policies_choose_the_action() {
 }
 
 #[test]
-fn what_a_cluster_has_stored_is_running() {
+fn maxmemory_fix_is_unsafe_for_an_object_with_a_uid() {
     let trust = |object: &Value| {
         let answer = check(&[object.clone(), headless_service("a")], &["-o", "json"]);
         let fix = &finding(&answer, "maxmemory-missing")["fix"];
@@ -291,7 +291,7 @@ fn what_a_cluster_has_stored_is_running() {
 }
 
 #[test]
-fn names_cannot_paint_the_terminal_and_pipes_get_no_colours() {
+fn piped_output_has_no_escape_sequences() {
     let object = unbounded("a").container("name", json!("\u{1b}[31mred\u{7}")).build();
     for command in ["check", "inspect"] {
         let answer = piped(&[command], stream(from_ref(&object)));
@@ -300,7 +300,7 @@ fn names_cannot_paint_the_terminal_and_pipes_get_no_colours() {
 }
 
 #[test]
-fn passwords_leave_by_no_door() {
+fn check_and_inspect_never_print_passwords() {
     let object = statefulset("a")
         .args(&["/c/redis.conf", "--requirepass", "hunter2"])
         .container("env", json!([{"name": "REDIS_PASSWORD", "value": "hunter2"}]))

@@ -28,7 +28,7 @@ fn assert_said(times: usize, manifest: &str, profile: &str, cost: &str) {
 }
 
 #[test]
-fn a_first_maxmemory_says_what_the_full_server_does() {
+fn first_maxmemory_cost_depends_on_the_eviction_policy() {
     let with_policy = |policy: &str| read("policy-wakes").replace("allkeys-lru", policy);
     assert_said(1, &read("buffers"), "baseline", STOPS_WORKERS);
     assert_said(1, &with_policy("noeviction"), "baseline", STOPS_WORKERS);
@@ -44,12 +44,12 @@ fn a_written_eviction_policy_replaces_the_cost_of_refused_writes() {
 }
 
 #[test]
-fn a_request_that_becomes_the_limit_is_called_a_ceiling() {
+fn limit_derived_from_the_request_states_its_cost() {
     assert_said(1, &read("request-only"), "baseline", "the request was no ceiling");
 }
 
 #[test]
-fn the_limits_of_buffers_say_who_is_dropped() {
+fn output_buffer_limit_costs_mention_dropped_subscribers_and_replicas() {
     assert_said(1, &read("buffers"), "resilient", "is disconnected and loses messages");
     assert_said(1, &read("buffers"), "resilient", "a replica may never finish its sync");
     let throttled = read("buffers").replace("limits: {", "limits: {cpu: 100m, ");
@@ -57,7 +57,7 @@ fn the_limits_of_buffers_say_who_is_dropped() {
 }
 
 #[test]
-fn snapshots_that_are_switched_off_are_named() {
+fn disabling_snapshots_states_its_cost() {
     let manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: cache}\nspec:\n  containers:\n  \
                     - {name: redis, image: 'redis:7.4.11', resources: {limits: {memory: 1Gi}}}\n";
     assert_said(1, manifest, "baseline", "no snapshots are made");
@@ -65,7 +65,7 @@ fn snapshots_that_are_switched_off_are_named() {
 }
 
 #[test]
-fn a_queue_under_the_cache_profile_hears_of_the_way_out() {
+fn queue_under_the_cache_profile_is_advised_another_profile() {
     let said = run(&["check"], &read("queue-under-cache"), "cache");
     assert!(said.contains("queues can lose jobs); a queue needs another profile, or an exception"), "{said}");
 }

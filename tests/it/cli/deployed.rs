@@ -16,7 +16,7 @@ fn find_severity(manifest: &str, ruleset: &str, rule: &str) -> Value {
 }
 
 #[test]
-fn test_data_and_archives_are_counted_unless_named() {
+fn test_data_and_archive_folders_are_skipped_unless_given_as_paths() {
     let faulty = REDIS.replace(", --maxmemory, 192mb", "");
     let repository = Repository::new(&[("overlays/test/cache.yaml", REDIS), ("web-archive/cache.yaml", REDIS)]);
     for folder in ["tests/data", "_archive", "k8s_old2"] {
@@ -35,7 +35,7 @@ fn test_data_and_archives_are_counted_unless_named() {
 }
 
 #[test]
-fn a_folder_that_a_deployer_reaches_is_judged() {
+fn archive_folder_deployed_by_argo_cd_is_judged() {
     let argo =
         "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: a}\nspec:\n  source:\n    repoURL: a\n";
     for (source, judged) in [
@@ -51,7 +51,7 @@ fn a_folder_that_a_deployer_reaches_is_judged() {
 }
 
 #[test]
-fn the_top_of_another_source_reaches_no_archive() {
+fn flux_root_path_of_another_source_does_not_include_archives() {
     for (source, judged) in [("flux-system", 1), ("flux-manifests", 0)] {
         let sync = format!(
             "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: a}}\n\
@@ -63,7 +63,7 @@ fn the_top_of_another_source_reaches_no_archive() {
 }
 
 #[test]
-fn a_copied_chart_is_judged_only_as_releases_use_it() {
+fn vendored_chart_defaults_are_skipped_if_releases_exist() {
     let files = [("charts/store/Chart.yaml", COPY), ("charts/store/templates/cache.yaml", REDIS)];
     let Some(repository) = Repository::with_tools("a_copied_chart", &files) else { return };
     assert_eq!(count_judged(&repository, ". --ruleset 0.4"), 1);
@@ -79,7 +79,7 @@ fn a_copied_chart_is_judged_only_as_releases_use_it() {
 }
 
 #[test]
-fn the_cpu_limit_of_a_small_server_is_low() {
+fn cpu_limit_finding_on_a_small_server_has_low_severity() {
     for (memory, ruleset, severity) in [("512Mi", "0.4", "low"), ("1Gi", "0.4", "medium"), ("512Mi", "0.3", "medium")] {
         let manifest = REDIS.replace("limits: {", "limits: {cpu: 100m, ").replace("256Mi", memory);
         assert_eq!(find_severity(&manifest, ruleset, "cpu-limit-below-one-core"), severity, "{memory} {ruleset}");
@@ -87,7 +87,7 @@ fn the_cpu_limit_of_a_small_server_is_low() {
 }
 
 #[test]
-fn a_request_that_an_autoscaler_owns_is_low() {
+fn request_managed_by_a_vpa_has_low_severity() {
     for (request, mode, ruleset, severity) in [
         ("64Mi", "Auto", "0.4", "low"),
         ("64Mi", "'Off'", "0.4", "high"),

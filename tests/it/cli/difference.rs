@@ -42,7 +42,7 @@ fn diff(root: &Path, old: &str, new: &str) -> (Vec<String>, i32) {
 }
 
 #[test]
-fn mending_one_stage_does_not_hide_breaking_another() {
+fn fix_in_one_environment_does_not_hide_a_new_finding_in_another() {
     for [staging, prod, prod_later] in [
         ["staging/cache.yaml", "prod/cache.yaml", "prod/cache.yaml"],
         ["staging/redis/a.yaml", "prod/redis/a.yaml", "envs/prod/redis/a.yaml"],
@@ -59,7 +59,7 @@ fn mending_one_stage_does_not_hide_breaking_another() {
 }
 
 #[test]
-fn a_file_that_moves_changes_nothing() {
+fn moved_file_leaves_its_finding_unchanged() {
     let root = tempfile::tempdir().unwrap();
     let old = save(root.path(), "old", &[("a/cache.yaml", cache("0"))]);
     let new = save(root.path(), "new", &[("b/redis.yaml", cache("0"))]);
@@ -67,7 +67,7 @@ fn a_file_that_moves_changes_nothing() {
 }
 
 #[test]
-fn further_from_the_allowed_value_is_worse() {
+fn finding_further_from_the_allowed_value_has_status_worse() {
     let probe = |seconds: u32| {
         cache("512mb").container("livenessProbe", json!({"exec": {"command": ["true"]}, "timeoutSeconds": seconds}))
     };
@@ -87,7 +87,7 @@ fn further_from_the_allowed_value_is_worse() {
 }
 
 #[test]
-fn findings_saved_without_gaps_still_match() {
+fn report_without_the_gaps_field_is_still_compared() {
     let root = tempfile::tempdir().unwrap();
     let old = save(root.path(), "old", &[("a.yaml", cache("2gb").request("256Mi"))]);
     let mut report: Value = serde_json::from_slice(&fs::read(&old).unwrap()).unwrap();

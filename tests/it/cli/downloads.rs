@@ -123,7 +123,7 @@ fn write_release(repository: &Repository, namespace: &str, address: &str, versio
 }
 
 #[test]
-fn distinct_charts_are_fetched_side_by_side_and_once_and_a_missing_version_spares_the_rest() {
+fn charts_download_once_in_parallel_despite_a_missing_version() {
     for scheme in SCHEMES {
         let Some(repository) = Repository::with_tools("downloads::once", &[]) else { return };
         let site = Site::serve("", VERSIONS.len());
@@ -158,7 +158,7 @@ fn a_private_chart_is_fetched_after_the_login_that_the_error_names() {
 }
 
 #[test]
-fn a_server_that_hangs_is_given_up_and_not_asked_for_further_charts() {
+fn hanging_chart_server_times_out_and_gets_no_further_requests() {
     let Some(repository) = Repository::with_tools("downloads::hang", &[]) else { return };
     for scheme in SCHEMES {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -174,7 +174,7 @@ fn a_server_that_hangs_is_given_up_and_not_asked_for_further_charts() {
 }
 
 #[test]
-fn the_command_that_init_prints_puts_the_chart_where_the_settings_expect_it() {
+fn helm_pull_printed_by_init_makes_the_chart_checkable() {
     let values = ("values.yaml", "architecture: standalone\nmaster: {count: 1}\n");
     let Some(repository) = Repository::with_tools("downloads::init", &[values]) else { return };
     let said = repository.plimsoll("init").out;

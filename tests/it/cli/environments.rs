@@ -29,7 +29,7 @@ fn repository(test: &str) -> Option<Repository> {
 }
 
 #[test]
-fn each_environment_is_judged_and_counts_from_ruleset_0_4() {
+fn environment_values_are_judged_and_fail_from_ruleset_0_4() {
     let Some(repository) = repository("environments::files") else { return };
     repository.write("root/values-common.yaml", "team: a-\n");
     repository.write("root/values-dev.yaml", "name: dev\n");
@@ -52,7 +52,7 @@ fn environments_are_followed_behind_a_bootstrap_chart_without_values() {
 }
 
 #[test]
-fn the_printed_entry_judges_an_environment_that_is_elsewhere() {
+fn suggested_settings_entry_renders_values_from_another_folder() {
     let Some(repository) = repository("environments::entry") else { return };
     repository.write("sites/a.yaml", "name: prod\n");
     let said = repository.check(".").err;
@@ -83,7 +83,7 @@ fn an_overlay_is_judged_and_fixed_without_its_plugin_for_secrets() {
 }
 
 #[test]
-fn an_ignored_denial_in_one_overlay_does_not_count_for_its_namesake() {
+fn ignored_denial_does_not_fail_a_same_named_workload_in_another_overlay() {
     let Some(repository) = Repository::with_tools("environments::namesakes", &[]) else { return };
     for overlays in ["dev", "prod", "dev prod", "prod dev"] {
         let arguments =

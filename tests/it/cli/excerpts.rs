@@ -67,13 +67,13 @@ fn standard_input_has_a_caret_in_redis_conf_and_a_label_at_the_limit() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_pipe_that_is_named_like_a_file_has_its_lines() {
+fn dev_stdin_path_gets_source_excerpts() {
     let out = check_only("maxmemory-above-ratio", &["/dev/stdin"], &format!("{CONFIG_MAP}---\n{SET}"));
     assert!(out.contains("/dev/stdin:8:5") && out.contains("      8 |     maxmemory 9gb\n"), "{out}");
 }
 
 #[test]
-fn a_related_place_in_another_file_is_named() {
+fn excerpt_shows_a_related_location_in_another_file() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("conf.yaml"), CONFIG_MAP).unwrap();
     fs::write(folder.path().join("set.yaml"), SET).unwrap();
@@ -107,7 +107,7 @@ fn containers_with(password: &str) -> Vec<Value> {
 }
 
 #[test]
-fn no_layout_shows_a_password() {
+fn excerpts_redact_passwords_in_every_yaml_and_json_layout() {
     let mut objects =
         vec![json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "data": {"p": "hunter2"}})];
     for password in ["hunter2", "a, name: hunter2", "/hunter2", "maxmemory hunter2", "a\", \"hunter2"] {
@@ -132,7 +132,7 @@ fn no_layout_shows_a_password() {
 }
 
 #[test]
-fn a_long_line_is_cut_around_its_place() {
+fn long_source_line_is_truncated_around_the_finding() {
     let mut set = documents(SET).remove(0);
     set["metadata"]["annotations"] = json!({"note": "ü".repeat(50_000)});
     set["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"] = json!({"memory": "256Mi"});
@@ -158,7 +158,7 @@ fn control_characters_do_not_reach_the_terminal() {
 }
 
 #[test]
-fn the_summary_names_the_fix_for_a_stream() {
+fn summary_suggests_a_fix_command_for_stdin() {
     let input = SET.replace("limits:", "requests: {memory: 256Mi}\n            limits:");
     let policy = file_with_only("baseline", &["memory-request-below-limit", "maxmemory-above-ratio"]);
     let out = piped(&["check", "-", "--policy", &policy], format!("{CONFIG_MAP}---\n{input}")).out;
@@ -170,7 +170,7 @@ fn the_summary_names_the_fix_for_a_stream() {
 }
 
 #[test]
-fn short_has_one_line_a_finding() {
+fn short_format_prints_one_line_per_finding() {
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("findings.json").display().to_string();
     let short = plimsoll(&["check", "tests/fixtures/check", "-o", "short", "-o", &format!("json={saved}")]);

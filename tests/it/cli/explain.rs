@@ -7,7 +7,7 @@ use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
 
 #[test]
-fn every_rule_has_its_page_and_its_line() {
+fn every_rule_has_an_explain_page_and_a_list_entry() {
     let table = plimsoll(&["rules"]);
     assert_eq!(table.code, 0);
     let rules = plimsoll::rules::all();
@@ -24,7 +24,7 @@ fn every_rule_has_its_page_and_its_line() {
 
 /// Whoever sees an id in a finding asks for its page, whether a rule made the finding or not.
 #[test]
-fn what_no_rule_finds_has_its_page_too() {
+fn every_notice_has_an_explain_page() {
     for notice in plimsoll::rules::NOTICES {
         let page = plimsoll(&["explain", notice.id]);
         assert_eq!((page.code, page.err.as_str()), (0, ""));
@@ -47,7 +47,7 @@ fn rules_as_json_have_the_actions_of_each_profile() {
 }
 
 #[test]
-fn a_rule_that_is_none_is_a_diagnostic_with_a_guess() {
+fn unknown_rule_exits_2_with_a_suggestion() {
     let answer = plimsoll(&["explain", "maxmemory-mising"]);
     assert_eq!((answer.code, answer.out.as_str()), (2, ""));
     assert!(
@@ -61,7 +61,7 @@ fn a_rule_that_is_none_is_a_diagnostic_with_a_guess() {
 }
 
 #[test]
-fn examples_are_manifests_that_check_judges_as_the_page_says() {
+fn explain_examples_are_manifests_that_fail_and_pass_as_labelled() {
     for rule in plimsoll::rules::all() {
         let page = plimsoll(&["explain", rule.id]).out;
         for key in ["set:", "pod:", "live:"] {
@@ -83,7 +83,7 @@ fn examples_are_manifests_that_check_judges_as_the_page_says() {
 }
 
 #[test]
-fn a_profile_does_what_its_page_says() {
+fn profile_pages_match_the_actions_of_check() {
     let server =
         REDIS.replace("--save, ''", "--appendonly, 'yes'").replace(", --maxmemory, 192mb", "").replace("256Mi", "1Gi");
     let overview = plimsoll(&["explain", "profiles"]).out;
@@ -124,7 +124,7 @@ fn a_ruleset_lists_the_rules_that_it_adds() {
 }
 
 #[test]
-fn the_entry_on_a_page_silences_its_rule() {
+fn ignore_entry_from_an_explain_page_suppresses_its_rule() {
     let rule = "image-known-rce";
     let page = plimsoll(&["explain", rule]).out;
     let entry = page.split_once("```toml\n").unwrap().1.split("```").next().unwrap();

@@ -36,7 +36,7 @@ fn audit(objects: &Value, format: &str) -> Answer {
 }
 
 #[test]
-fn no_format_promises_a_fix_that_the_rollout_does_not_make() {
+fn rollout_fix_is_forecast_only_for_adopted_workloads_in_every_format() {
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("saved.json");
     let mut without_uid = running("shop");
@@ -55,7 +55,7 @@ fn no_format_promises_a_fix_that_the_rollout_does_not_make() {
 }
 
 #[test]
-fn a_fix_that_the_quota_cannot_hold_is_unsafe_and_names_it() {
+fn request_fix_exceeding_the_quota_is_unsafe_and_names_the_quota() {
     for (hard, fits) in [("4Gi", true), ("512Mi", false)] {
         let bound = json!({"requests.memory": hard});
         let quota = json!({
@@ -73,7 +73,7 @@ fn a_fix_that_the_quota_cannot_hold_is_unsafe_and_names_it() {
 }
 
 #[test]
-fn a_request_that_is_given_back_is_a_change() {
+fn request_lowered_for_a_quota_is_forecast_as_a_patch() {
     const LOWERED: &str = "its memory request goes back to yours";
     let stored = fs::read_to_string(root().join("tests/fixtures/stored/shop.yaml")).unwrap();
     for (quota, is_lowered) in [("4Gi", false), ("1Gi", true)] {
@@ -94,7 +94,7 @@ fn a_request_that_is_given_back_is_a_change() {
 }
 
 #[test]
-fn the_page_of_manifests_promises_no_rollout_and_counts_raised_requests() {
+fn html_for_manifests_forecasts_fixes_on_create_and_added_memory() {
     let set = |namespace| statefulset("cart").namespace(namespace).request("256Mi").replicas(3).build();
     let check = |format| piped(&["check", "-", "-o", format], json!([set("shop"), set("kube-system")]).to_string());
     let report = check("json").json();
@@ -107,7 +107,7 @@ fn the_page_of_manifests_promises_no_rollout_and_counts_raised_requests() {
 }
 
 #[test]
-fn check_counts_the_memory_that_policy_impact_counts() {
+fn check_and_policy_impact_agree_on_added_memory() {
     let mut unlimited = statefulset("unlimited").namespace("shop").args(&["--maxmemory", "900mb"]).build();
     unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "512Mi"}});
     let mut objects = vec![unlimited];
@@ -158,7 +158,7 @@ fn nothing_is_patched_where_the_webhook_is_off() {
 }
 
 #[test]
-fn the_shipped_and_the_registered_selector_decide() {
+fn forecast_follows_the_default_or_registered_namespace_selector() {
     let shipped = documents(&fs::read_to_string(root().join("deploy/manifests/webhooks.yaml")).unwrap()).remove(0);
     let mut narrowed = shipped.clone();
     for webhook in narrowed["webhooks"].as_array_mut().unwrap() {
@@ -228,7 +228,7 @@ fn given_maxmemory(report: &Value) -> BTreeSet<String> {
 }
 
 #[test]
-fn a_server_that_adopt_would_not_help_is_named() {
+fn server_without_a_limit_is_advised_a_manual_maxmemory_not_adopt() {
     let mut unlimited = running("shop");
     unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
     let text = audit(&json!([unlimited]), "text").out;

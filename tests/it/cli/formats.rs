@@ -36,7 +36,7 @@ fn hostile(format: &str) -> Answer {
 }
 
 #[test]
-fn no_character_does_anything_to_who_reads_it() {
+fn no_format_emits_control_or_bidi_characters() {
     for format in ["text", "json", "sarif", "junit", "markdown", "csv", "html", "github", "gitlab"] {
         let written = hostile(format).out;
         let turns = |letter: char| ('\u{202a}'..='\u{202e}').contains(&letter);
@@ -70,7 +70,7 @@ fn difference(format: &str) -> Answer {
 }
 
 #[test]
-fn a_difference_has_formats_too() {
+fn report_diff_supports_github_markdown_and_sarif() {
     let github = difference("github").out;
     assert_eq!(github.lines().count(), 2, "{github}");
     assert!(github.lines().all(|line| line.contains("StatefulSet jobs/votes")), "{github}");
@@ -97,7 +97,7 @@ fn sarif_is_valid_by_the_official_schema() {
 }
 
 #[test]
-fn what_an_operator_may_set_is_not_known() {
+fn operator_child_config_is_unknown_without_its_custom_resource() {
     let report = plimsoll(&["check", "tests/fixtures/releases/operator-child.yaml", "-o", "json"]).json();
     let server = &report["workloads"][0]["servers"][0];
     assert!(server["needs"].to_string().contains("its RedisFailover says"), "{server}");
@@ -146,7 +146,7 @@ fn apply(log: &Value, text: &str) -> String {
 
 /// However a value is written, what a fix puts in its place mends the finding and nothing else.
 #[test]
-fn fixes_of_sarif_mend_the_text() {
+fn sarif_fixes_resolve_findings_and_skip_yaml_aliases() {
     let ledger = fs::read_to_string(root().join(LEDGER)).unwrap();
     let policy = file_with_only("baseline", &["probe-timeout-short", "probe-delay-short"]);
     let check = |text: &str| piped(&["check", "-", "-o", "sarif", "--policy", &policy], text);
@@ -190,7 +190,7 @@ fn elements(xml: &str) -> Vec<(String, BTreeMap<String, String>)> {
 }
 
 #[test]
-fn junit_fails_what_fails_the_run() {
+fn junit_failures_follow_threshold_and_fail_on() {
     let failures = |arguments: &[&str]| {
         let answer = ledger(&[&["-o", "junit"], arguments].concat());
         let elements = elements(&answer.out);
@@ -210,7 +210,7 @@ fn junit_fails_what_fails_the_run() {
 }
 
 #[test]
-fn csv_holds_no_formula_and_one_line_a_finding() {
+fn csv_has_one_row_per_finding_and_no_formulas() {
     let answer = hostile("csv");
     let mut table = csv::Reader::from_reader(answer.out.as_bytes());
     let rows: Vec<csv::StringRecord> = table.records().map(Result::unwrap).collect();
@@ -221,7 +221,7 @@ fn csv_holds_no_formula_and_one_line_a_finding() {
 }
 
 #[test]
-fn github_gets_one_command_a_finding() {
+fn github_format_prints_one_workflow_command_per_finding() {
     let answer = ledger(&["-o", "github"]);
     let first = format!("::error file={LEDGER},line=12,endLine=12,col=5,endColumn=21,title=maxmemory-above-ratio::");
     assert!(answer.out.starts_with(&first), "{}", answer.out);
@@ -236,7 +236,7 @@ fn github_gets_one_command_a_finding() {
 }
 
 #[test]
-fn gitlab_gets_what_its_widget_needs() {
+fn gitlab_issues_have_severity_location_and_unique_fingerprints() {
     let issues = ledger(&["-o", "gitlab"]).json();
     let above = &issues[0];
     assert_eq!((&above["check_name"], &above["severity"]), (&json!("maxmemory-above-ratio"), &json!("critical")));
@@ -255,7 +255,7 @@ fn gitlab_gets_what_its_widget_needs() {
 }
 
 #[test]
-fn markdown_is_a_table_whatever_the_names() {
+fn markdown_table_escapes_hostile_names() {
     insta::assert_snapshot!("markdown", ledger(&["-o", "markdown"]).out);
     let hostile = hostile("markdown");
     let markup = hostile.out.replace("\\<", "");
@@ -281,7 +281,7 @@ fn several_formats_in_one_run() {
 }
 
 #[test]
-fn an_output_that_can_not_be_is_refused() {
+fn invalid_or_unwritable_output_is_an_error() {
     for wrong in [&["-o", "json", "-o", "text"][..], &["-o", "yaml"], &["-o", "json="]] {
         let answer = ledger(wrong);
         assert_eq!((answer.code, &*answer.out), (2, ""), "{wrong:?}");
@@ -293,7 +293,7 @@ fn an_output_that_can_not_be_is_refused() {
 }
 
 #[test]
-fn a_run_may_fail_on_what_admission_does() {
+fn fail_on_sets_the_exit_code_by_admission_action() {
     let code = |arguments: &[&str]| ledger(arguments).code;
     assert_eq!(code(&["--fail-on", "warn"]), 14);
     assert_eq!(code(&["--fail-on", "warn", "--mode", "observe"]), 0, "nobody is told of anything then");

@@ -15,7 +15,7 @@ fn manifests(options: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn only_enforce_can_stop_a_request() {
+fn webhooks_fail_closed_only_in_enforce_mode() {
     for (mode, stopping) in [("observe", 0), ("warn", 0), ("enforce", 7)] {
         let objects = manifests(&["--mode", mode]);
         let webhooks = objects.iter().filter_map(|object| object["webhooks"].as_array()).flatten();
@@ -36,7 +36,7 @@ fn serve_takes_the_generated_arguments() {
 }
 
 #[test]
-fn a_namespace_that_others_may_use_is_not_restricted() {
+fn only_the_default_install_namespace_gets_the_restricted_label() {
     let namespace = |name: &str| {
         manifests(&["--mode=warn", "--namespace", name]).into_iter().find(|object| object["kind"] == "Namespace")
     };

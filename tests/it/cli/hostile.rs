@@ -18,7 +18,7 @@ fn workload(spec: &Value) -> Value {
 }
 
 #[test]
-fn a_redis_conf_of_a_megabyte_on_one_line() {
+fn megabyte_line_in_redis_conf_gives_bounded_output() {
     let spec = json!({"template": {"spec": {
         "containers": [{"name": "redis", "image": "redis", "args": ["/c/redis.conf"], "volumeMounts": [{"name": "c", "mountPath": "/c"}]}],
         "volumes": [{"name": "c", "configMap": {"name": "c"}}],
@@ -33,7 +33,7 @@ fn a_redis_conf_of_a_megabyte_on_one_line() {
 }
 
 #[test]
-fn ten_thousand_containers() {
+fn ten_thousand_containers_do_not_crash_or_hang() {
     let containers: Vec<Value> =
         (0..10_000).map(|number| json!({"name": format!("c{number}"), "image": "redis"})).collect();
     survives(
@@ -75,7 +75,7 @@ const PATHS: &[&str] = &[
 ];
 
 #[test]
-fn absurd_types_everywhere() {
+fn wrongly_typed_fields_do_not_crash() {
     let absurd = [
         json!("x"),
         json!(-1),
@@ -125,7 +125,7 @@ fn absurd_types_everywhere() {
 }
 
 #[test]
-fn quantities_that_are_none() {
+fn invalid_memory_quantities_do_not_crash() {
     for memory in [
         json!("-1Gi"),
         json!("1gi"),
@@ -147,7 +147,7 @@ fn quantities_that_are_none() {
 }
 
 #[test]
-fn nesting_without_end() {
+fn nesting_beyond_100_levels_is_rejected() {
     for (open, close) in [("[", "]"), ("{\"a\":", "}"), ("- ", ""), ("a: {b: [", "")] {
         let text = format!("{}1{}", open.repeat(200_000), close.repeat(200_000));
         assert_eq!(survives("deep nesting", text.as_bytes()).code, 3);
@@ -164,7 +164,7 @@ fn nesting_without_end() {
 }
 
 #[test]
-fn bytes_of_all_kinds() {
+fn binary_and_degenerate_input_does_not_crash() {
     let bytes: Vec<u8> = (0..200_000_u32).map(|number| u8::try_from((number * 7919) >> 3 & 0xff).unwrap()).collect();
     let answer = piped(&["check"], bytes);
     assert_eq!(answer.code, 3);
@@ -179,7 +179,7 @@ fn bytes_of_all_kinds() {
 }
 
 #[test]
-fn a_device_without_end_is_refused() {
+fn dev_zero_as_input_is_rejected() {
     for command in [&["check"][..], &["report"], &["policy", "check"], &["audit", "--from-dump"]] {
         let answer = piped(&[command, &["/dev/zero"]].concat(), "");
         assert!(answer.code != 0 && answer.err.contains("/dev/zero"), "{command:?}: {}", answer.err);

@@ -54,14 +54,14 @@ fn the_settings_suppress_a_rule_everywhere_or_in_some_paths() {
 }
 
 #[test]
-fn the_webhook_disregards_the_settings() {
+fn try_disregards_ignore_entries_in_the_settings() {
     let repository = Repository::new(&[("redis.yaml", faulty("a").as_str()), ("plimsoll.toml", ENTRY)]);
     let tried = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["try", "redis.yaml"]));
     assert!(tried.out.contains(RULE) && tried.out.contains("1 changed"), "{}", tried.out);
 }
 
 #[test]
-fn a_mistake_in_the_settings_is_named_with_its_place() {
+fn invalid_ignore_entry_is_reported_with_its_location() {
     let repository = Repository::new(&[("redis.yaml", REDIS)]);
     for (text, error) in [
         (ENTRY.replace("-limit", ""), "plimsoll.toml:2:8: `memory-request-below` is not a rule"),
@@ -79,7 +79,7 @@ fn a_mistake_in_the_settings_is_named_with_its_place() {
 }
 
 #[test]
-fn the_annotation_of_a_release_holds_for_that_release_alone() {
+fn ignore_annotation_on_a_release_applies_only_to_that_release() {
     let template = faulty("{{ .Release.Namespace }} ");
     let files = [CHART, ("chart/templates/redis.yaml", template.as_str())];
     let Some(repository) = Repository::with_tools("ignored_rules::release", &files) else { return };
@@ -97,7 +97,7 @@ fn the_annotation_of_a_release_holds_for_that_release_alone() {
 }
 
 #[test]
-fn the_annotation_of_an_application_holds_for_its_folder() {
+fn ignore_annotation_on_an_application_applies_to_its_folder() {
     let (first, second) = (faulty("a"), faulty("b"));
     let repository = Repository::new(&[("a/redis.yaml", first.as_str()), ("b/redis.yaml", second.as_str())]);
     repository.write("apps.yaml", &(argo("a", "a", ANNOTATIONS) + &argo("b", "b", "")));
@@ -105,7 +105,7 @@ fn the_annotation_of_an_application_holds_for_its_folder() {
 }
 
 #[test]
-fn a_path_matches_the_file_that_a_finding_points_at() {
+fn ignore_path_matches_the_file_of_the_finding_from_ruleset_0_4() {
     let base = faulty("base").replace(", --maxmemory, 192mb", "");
     let patch = base.replace("64Mi", "128Mi");
     let template = faulty("chart").replace("64Mi", "'{{ .Values.request }}'");

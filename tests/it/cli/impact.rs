@@ -34,7 +34,7 @@ fn workload<'a>(json: &'a Value, name: &str) -> &'a Value {
 }
 
 #[test]
-fn tells_who_is_denied_and_what_the_next_rollout_brings() {
+fn impact_lists_denials_rollout_patches_and_added_memory() {
     let answer = impact(&[&policy(), MANIFESTS, "--old", "none"]);
     assert_eq!((answer.code, answer.err.as_str()), (0, "plimsoll: using --profile baseline (the defaults)\n"));
     insta::assert_snapshot!("impact", answer.out.replace(&policy(), POLICY));
@@ -66,7 +66,7 @@ fn tells_who_is_denied_and_what_the_next_rollout_brings() {
 }
 
 #[test]
-fn a_running_workload_is_raised_only_by_choice() {
+fn baseline_raises_the_request_on_create_but_warns_on_rollout() {
     let json = impact(&[&file_with_only("baseline", &RULES), MANIFESTS, "--old", "none", "-o", "json"]).json();
     let cart = workload(&json, "cart");
     assert_eq!(cart["create"]["new"]["patched"], json!(["memory-request-below-limit"]));
@@ -75,7 +75,7 @@ fn a_running_workload_is_raised_only_by_choice() {
 }
 
 #[test]
-fn counts_the_existing_servers_that_come_under_the_line() {
+fn impact_counts_existing_servers_that_get_a_maxmemory() {
     let only = |profile: &str| file_with_only(profile, &["maxmemory-missing"]);
     for (profile, given, line) in [
         ("baseline", [0, 1], "0 existing servers get a maxmemory at their next rollout, 1 stays without"),
@@ -109,7 +109,7 @@ fn the_old_policy_is_baseline_and_the_same_policy_changes_nothing() {
 
 /// What a quota says that it has given out counts, whatever the manifests add up to.
 #[test]
-fn a_quota_of_a_cluster_knows_what_is_used() {
+fn remaining_quota_is_computed_from_status_used() {
     let quota = |more: &str, used: &str| {
         let text = std::fs::read_to_string(root().join(MANIFESTS).join("shop.yaml")).unwrap();
         let with =
@@ -124,7 +124,7 @@ fn a_quota_of_a_cluster_knows_what_is_used() {
 
 /// What a quota can't hold is not asked for, so no Pod is lost to a policy.
 #[test]
-fn what_the_quota_can_not_hold_is_not_raised() {
+fn request_is_not_raised_beyond_the_quota() {
     let text = std::fs::read_to_string(root().join(MANIFESTS).join("shop.yaml")).unwrap().replace("8Gi", "4Gi");
     let json = piped(&["policy", "impact", &policy(), "-", "--old", "none", "-o", "json"], text).json();
     let cart = workload(&json, "cart");
@@ -137,7 +137,7 @@ fn what_the_quota_can_not_hold_is_not_raised() {
 
 /// Without a cluster nobody knows how many nodes there are: under a quota nothing is raised on them.
 #[test]
-fn a_daemon_set_counts_for_each_node() {
+fn daemon_set_memory_is_counted_per_node() {
     let answer = impact(&[&policy(), NODES, "--old", "none"]);
     insta::assert_snapshot!("impact_on_nodes", answer.out.replace(&policy(), POLICY));
     let json = impact(&[&policy(), NODES, "--old", "none", "-o", "json"]).json();
@@ -232,7 +232,7 @@ fn a_quota_counts_the_pods_in_its_scopes() {
 
 /// No memory and no CPU asked for or limited, in init containers neither.
 #[test]
-fn best_effort_is_what_asks_for_nothing() {
+fn not_best_effort_scope_counts_init_container_and_sidecar_requests() {
     let nothing = scoped("scopes: [NotBestEffort]", "hostPID: false", ", resources: {requests: {cpu: 0}}");
     assert_eq!(nothing["left_bytes"], 4096 * MIB);
     // An init container asks too. What it asks for is what the Pod needs to start.
@@ -293,7 +293,7 @@ fn a_limit_range_gives_requests_that_quotas_count() {
 }
 
 #[test]
-fn an_object_of_a_cluster_is_taken_as_it_is_stored() {
+fn object_with_a_uid_is_not_assumed_patched_by_the_old_policy() {
     let text = std::fs::read_to_string(root().join(MANIFESTS).join("shop.yaml")).unwrap();
     let stored = text.replace("name: cart, namespace: shop}", "name: cart, namespace: shop, uid: 7}");
     let baseline = file_with_only("baseline", &RULES);
@@ -304,7 +304,7 @@ fn an_object_of_a_cluster_is_taken_as_it_is_stored() {
 }
 
 #[test]
-fn shows_no_secret_and_names_diagnostics() {
+fn impact_prints_no_password_and_rejects_invalid_input() {
     for output in ["text", "json"] {
         let answer = impact(&[&policy(), MANIFESTS, "--old", "none", "-o", output]);
         assert!(!answer.out.contains("hunter2"), "{}", answer.out);

@@ -7,14 +7,14 @@ use crate::support::command::{conforms, corpus, piped, plimsoll};
 const LEDGER: &str = "tests/fixtures/check/ledger.yaml";
 
 #[test]
-fn text_is_for_people() {
+fn text_output_matches_the_snapshot() {
     let answer = plimsoll(&["inspect", LEDGER]);
     assert_eq!((answer.code, answer.err.as_str()), (0, ""));
     insta::assert_snapshot!("text_for_people", answer.out);
 }
 
 #[test]
-fn json_keeps_its_contract() {
+fn json_output_matches_its_schema_and_expected_fields() {
     let json = plimsoll(&["inspect", "-o", "json", LEDGER]).json();
     conforms(&json, "inspect.schema.json");
     let workload = &json["workloads"][0];
@@ -31,7 +31,7 @@ fn json_keeps_its_contract() {
 
 /// The argument that holds the option's name, whatever stands before it and behind it.
 #[test]
-fn options_are_traced_to_the_word_that_names_them() {
+fn maxmemory_origin_points_at_the_argument_with_the_option_name() {
     for (command, args, expected) in [
         (json!([]), json!(["--maxmemory", "1gb"]), "args/0"),
         (json!([]), json!(["--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru", "--save", ""]), "args/0"),
@@ -61,7 +61,7 @@ fn options_are_traced_to_the_word_that_names_them() {
 }
 
 #[test]
-fn what_is_hidden_is_null_and_named() {
+fn unknown_facts_are_null_and_listed() {
     let text = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: redis, image: redis, args: [/etc/x.conf]}]}\n";
     let json = piped(&["inspect", "-o", "json"], text).json();
     conforms(&json, "inspect.schema.json");
@@ -76,7 +76,7 @@ fn what_is_hidden_is_null_and_named() {
 }
 
 #[test]
-fn the_corpus_conforms_and_is_understood() {
+fn corpus_models_match_the_schema_and_expected_values() {
     let Some(corpus) = corpus("the models of the corpus") else { return };
     let model = |case: &str| {
         let json =

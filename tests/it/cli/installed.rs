@@ -51,7 +51,7 @@ fn impact(options: &str) -> Answer {
 }
 
 #[test]
-fn a_policy_keeps_the_profile_from_ruleset_0_4_on() {
+fn policy_inherits_the_installed_profile_from_ruleset_0_4() {
     let objects = [redis("shop"), policy(UNRELATED)];
     let inherited = audit(&objects, "--profile production --ruleset 0.4 --fail-on deny");
     assert_eq!((inherited.code, inherited.err.as_str()), (14, ""));
@@ -77,7 +77,7 @@ fn policy_files_inherit_from_flags_and_from_the_settings() {
 }
 
 #[test]
-fn policy_check_names_each_field_that_is_lowered() {
+fn policy_check_warns_of_fields_weaker_than_the_installed_settings() {
     let strict = "--profile production --write-to pods --ruleset";
     for (spec, options, fields) in [
         (UNRELATED, format!("{strict} 0.3"), "spec.extends spec.ruleset spec.writeTo"),
@@ -130,7 +130,7 @@ fn the_forecast_starts_from_the_installed_settings() {
 }
 
 #[test]
-fn one_line_gives_the_options_that_agree_and_no_exit_code_changes() {
+fn settings_mismatch_prints_matching_options_and_keeps_the_exit_code() {
     let mut objects = installation(&["--profile=production", "--ruleset=0.4"]);
     objects.push(redis("shop"));
     let differing = audit(&objects, "--fail-on deny");
@@ -147,7 +147,7 @@ fn one_line_gives_the_options_that_agree_and_no_exit_code_changes() {
 }
 
 #[test]
-fn the_audit_knows_the_mode_and_the_denials_of_each_namespace() {
+fn audit_reports_mode_and_denials_per_namespace() {
     let mut objects = installation(&["--profile=production", "--enforce-label=plimsoll.dev/mode=enforce"]);
     objects.push(policy("{extends: baseline, match: {namespaces: [pilot, ready]}}"));
     let enforce = Some("enforce");

@@ -58,7 +58,7 @@ fn a_referenced_deployment_has_the_replicas_of_its_rollout() {
 }
 
 #[test]
-fn a_pod_that_was_shrunk_below_its_maxmemory_is_reported_for_that_alone() {
+fn shrunk_pod_is_reported_only_if_its_maxmemory_no_longer_fits() {
     let mut objects = case("vpa-shrinks-pod");
     let rules = [ABOVE, "memory-request-below-limit"];
     objects[2]["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("128Mi");
@@ -68,7 +68,7 @@ fn a_pod_that_was_shrunk_below_its_maxmemory_is_reported_for_that_alone() {
 }
 
 #[test]
-fn an_exception_tells_the_two_statefulsets_apart() {
+fn exception_for_asts_targets_the_kruise_statefulset() {
     let arguments = [
         "exception",
         "create",

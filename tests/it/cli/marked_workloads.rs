@@ -19,7 +19,7 @@ fn run_both(objects: &[Value]) -> [Answer; 2] {
 }
 
 #[test]
-fn only_workloads_with_values_are_listed_whatever_their_image() {
+fn only_workloads_with_owned_values_are_listed_whatever_their_image() {
     let unmarked = statefulset("wiki").build();
     let objects =
         [marked(statefulset("own").image("shop/db:1"), MARK), unmarked.clone(), marked(statefulset("cart"), MARK)];
@@ -32,7 +32,7 @@ fn only_workloads_with_values_are_listed_whatever_their_image() {
 }
 
 #[test]
-fn a_list_that_may_lack_a_value_fails_after_it_is_printed() {
+fn incomplete_listing_is_printed_and_exits_1() {
     let objects = [marked(statefulset("bad"), "{"), marked(statefulset("cart"), MARK)];
     for Answer { code, out, .. } in run_both(&objects) {
         assert!(code == 1 && out.contains("can't be read") && out.contains("768mb"), "{out}");

@@ -34,12 +34,12 @@ fn audit(start: impl FnOnce(&Namespace, Value) -> Value) -> Value {
 }
 
 #[test]
-fn a_pod_that_got_its_plan_is_no_incident() {
+fn pod_with_its_plan_applied_has_no_incident() {
     assert_eq!(audit(|namespace, pod| admit(namespace, &pod))["incidents"], json!([]));
 }
 
 #[test]
-fn a_pod_that_missed_the_webhook_is_to_be_replaced() {
+fn pod_that_missed_the_webhook_is_reported_for_replacement() {
     let report = audit(|_, pod| pod);
     let incident = &report["incidents"][0];
     assert_eq!([&incident["kind"], &incident["pods"]], [&json!("without-plan"), &json!(["cart-0"])]);
@@ -50,7 +50,7 @@ fn a_pod_that_missed_the_webhook_is_to_be_replaced() {
 }
 
 #[test]
-fn a_pod_that_another_webhook_changed_is_not_helped_by_a_restart() {
+fn pod_changed_by_another_webhook_is_reported_as_a_plan_mismatch() {
     let report = audit(|namespace, mut pod| {
         pod["spec"]["containers"][0]["args"] = json!(["--appendonly", "no"]);
         admit(namespace, &pod)

@@ -15,7 +15,7 @@ fn write(folder: &Path, path: &str, objects: &[Value]) {
 }
 
 #[test]
-fn objects_find_the_neighbours_that_are_applied_with_them() {
+fn workload_uses_the_service_from_its_own_folder() {
     let folder = tempfile::tempdir().unwrap();
     write(folder.path(), "dev/redis.yaml", &[good("a").build()]);
     write(folder.path(), "dev/service.yaml", &[service_with_address("a")]);
@@ -30,7 +30,7 @@ fn objects_find_the_neighbours_that_are_applied_with_them() {
 }
 
 #[test]
-fn of_two_neighbours_of_one_name_the_last_counts() {
+fn last_duplicate_service_wins_with_a_note() {
     let objects = [service_with_address("a"), good("a").build(), headless_service("a")];
     let answer = check(&objects, &["-o", "json"]);
     exits(&answer, 0);
@@ -42,7 +42,7 @@ fn of_two_neighbours_of_one_name_the_last_counts() {
 }
 
 #[test]
-fn a_namespace_is_given_to_those_that_name_none() {
+fn namespace_flag_applies_to_objects_without_a_namespace() {
     let objects = [good("a").build(), in_namespace(headless_service("a"), "shop")];
     assert_eq!(rules(&check(&objects, &["-o", "json", "-n", "other"])), ["governing-service-missing"]);
     let answer = check(&objects, &["-o", "json", "-n", "shop"]);
@@ -50,7 +50,7 @@ fn a_namespace_is_given_to_those_that_name_none() {
 }
 
 #[test]
-fn children_are_left_to_the_workload_that_made_them() {
+fn pod_is_not_counted_separately_if_its_owner_is_present() {
     let mut pod = json!({
         "apiVersion": "v1",
         "kind": "Pod",

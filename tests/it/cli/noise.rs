@@ -18,7 +18,7 @@ fn a_dashboard_named_redis_fails_no_run() {
 }
 
 #[test]
-fn a_workload_without_pods_gets_one_line_and_hides_no_other() {
+fn zero_replica_workload_is_collapsed_without_hiding_other_findings() {
     let running = REDIS.replace("192mb", "1gb");
     let parked = running.replace("cache", "parked").replacen("spec:", "spec:\n  replicas: 0", 1);
     let repository = Repository::new(&[("a.yaml", &parked), ("b.yaml", &running)]);
@@ -31,7 +31,7 @@ fn a_workload_without_pods_gets_one_line_and_hides_no_other() {
 }
 
 #[test]
-fn a_charts_test_pod_is_no_client() {
+fn helm_test_pod_is_not_counted_as_a_client() {
     for (hook, is_client) in [("test-success", false), ("post-install", true)] {
         let pod = WORKER.replace("name: worker", &format!("name: worker, annotations: {{helm.sh/hook: {hook}}}"));
         let repository =

@@ -17,7 +17,7 @@ fn deployment(container: &str, image: &str) -> String {
 }
 
 #[test]
-fn each_report_names_them() {
+fn unjudged_objects_are_listed_in_each_report_format() {
     let hidden = deployment("redis", "${IMAGE}");
     let repository = Repository::new(&[("k8s/release.yaml", RELEASE), ("k8s/cart.yaml", hidden.as_str())]);
     let json = repository.check("k8s -o json");
@@ -46,7 +46,7 @@ fn each_report_names_them() {
 }
 
 #[test]
-fn a_placeholder_may_hide_the_image_of_a_server() {
+fn image_placeholder_fails_strict_only_if_it_may_be_redis() {
     for (container, image, code) in [
         ("redis", "${IMAGE}", 1),
         ("main", "${REDIS_IMAGE}", 1),

@@ -3,7 +3,7 @@
 use crate::support::command::piped;
 
 #[test]
-fn no_name_begins_a_line() {
+fn newline_in_a_name_cannot_inject_a_workflow_command() {
     let manifest = r#"{apiVersion: apps/v1, kind: Deployment, metadata: {name: "a\n::error::b"}, spec: {template: {spec: {
         containers: [{name: "c\n::error::d", image: "redis:7.4.11", resources: {limits: {memory: 1Gi}}}]}}}}"#;
     for command in [&["try", "-"][..], &["policy", "impact", "production", "-"]] {
@@ -14,7 +14,7 @@ fn no_name_begins_a_line() {
 }
 
 #[test]
-fn the_info_of_two_servers_is_refused() {
+fn size_rejects_info_output_from_two_servers() {
     let answer = piped(&["size", "--info", "-"], "# Memory\nused_memory:5000000000\n# Memory\nused_memory:120000000\n");
     assert!(answer.code == 2 && answer.err.contains("more than one server"), "{}{}", answer.out, answer.err);
 }

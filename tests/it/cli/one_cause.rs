@@ -44,7 +44,7 @@ fn severities(input: &str, rule: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_missing_limit_is_one_finding_and_json_keeps_all() {
+fn findings_caused_by_a_missing_limit_are_grouped_except_in_json() {
     let input = set("cart", 1, "args: []");
     let (text, all) = (check(&input, &[]), check(&input, &["--all"]));
     assert_eq!(count_shown(&text, "memory-limit-missing"), 1, "{}", text.out);
@@ -60,7 +60,7 @@ fn a_missing_limit_is_one_finding_and_json_keeps_all() {
 }
 
 #[test]
-fn an_ignored_cause_hides_nothing_else() {
+fn ignoring_the_root_cause_shows_its_dependent_findings() {
     let annotated = "namespace: shop, annotations: {plimsoll.dev/ignore: memory-limit-missing}";
     let text = check(&set("cart", 1, "args: []").replace("namespace: shop", annotated), &[]);
     assert_eq!(
@@ -92,14 +92,14 @@ fn the_leaders_and_followers_of_a_resource_share_a_finding() {
 }
 
 #[test]
-fn too_few_sentinels_explain_their_quorum() {
+fn quorum_finding_is_grouped_under_too_few_sentinels() {
     let text = check(&set("watch", 2, SENTINEL), &[]);
     assert_eq!((count_shown(&text, "too-few-sentinels"), count_shown(&text, "quorum-not-majority")), (1, 0));
     assert!(text.out.contains("same cause: quorum-not-majority"), "{}", text.out);
 }
 
 #[test]
-fn probes_weigh_by_what_a_busy_server_does_to_them() {
+fn probe_timeout_severity_depends_on_probe_type_and_timeout() {
     let ping = "exec: {command: [redis-cli, ping]}";
     for (probe, severity) in [
         (format!("livenessProbe: {{{ping}, timeoutSeconds: 3}}"), "medium"),
@@ -121,7 +121,7 @@ fn probes_weigh_by_what_a_busy_server_does_to_them() {
 }
 
 #[test]
-fn requests_of_sentinels_and_small_cpu_requests_weigh_less() {
+fn sentinel_memory_and_cpu_request_findings_have_low_severity() {
     assert_eq!(severities(&set("watch", 3, SENTINEL), "memory-request-missing"), ["low"]);
     assert_eq!(severities(&set("watch", 3, &format!("{SENTINEL}, {LIMITED}")), "memory-request-below-limit"), ["low"]);
     for (cpu, severity) in [("10m", "low"), ("50m", "info")] {
@@ -131,7 +131,7 @@ fn requests_of_sentinels_and_small_cpu_requests_weigh_less() {
 }
 
 #[test]
-fn a_fault_that_is_seldom_felt_is_low() {
+fn mild_cpu_limit_and_probe_delay_findings_have_low_severity() {
     for (rule, fields, severity) in [
         ("cpu-limit-below-one-core", "resources: {limits: {cpu: 499m}}", "medium"),
         ("cpu-limit-below-one-core", "resources: {limits: {cpu: 500m}}", "low"),
@@ -143,7 +143,7 @@ fn a_fault_that_is_seldom_felt_is_low() {
 }
 
 #[test]
-fn a_cache_is_not_blamed_unless_the_profile_says_that_data_must_last() {
+fn data_loss_findings_are_low_for_caches_but_production_still_denies() {
     let kept = set("cart", 1, "args: [--appendonly, 'yes']");
     let cache = kept.replace("args: [", "args: [--maxmemory-policy, allkeys-lru, ");
     assert_eq!(severities(&kept, "storage-ephemeral"), ["high"]);
@@ -159,7 +159,7 @@ fn a_cache_is_not_blamed_unless_the_profile_says_that_data_must_last() {
 }
 
 #[test]
-fn a_cluster_ip_matters_where_the_names_of_pods_are_used() {
+fn non_headless_service_is_high_only_if_pod_dns_names_are_used() {
     let rule = "governing-service-not-headless";
     let sentinels = set("watch", 3, SENTINEL) + &service("watch");
     let client = "---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop}, spec: {template: {spec: \

@@ -59,7 +59,7 @@ fn advice_names_a_field_and_no_config_map_of_the_operator() {
 }
 
 #[test]
-fn no_message_names_a_container_that_the_user_never_wrote() {
+fn operator_findings_do_not_name_generated_containers() {
     let checked =
         plimsoll(&["check", "tests/fixtures/operators/to-fix.yaml", "--profile", "production", "-o", "json"]).json();
     let messages: Vec<&str> =

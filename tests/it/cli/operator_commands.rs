@@ -44,7 +44,7 @@ fn a_manifest_with_the_generated_values_needs_no_fix() {
 }
 
 #[test]
-fn generated_values_show_a_list_of_the_user_unless_it_holds_a_password() {
+fn generated_values_include_user_directives_unless_one_is_a_password() {
     let harmless = admitted(&edited(&resource("single"), "{spec: {redisConfig: {dynamicConfig: [hz 20]}}}"));
     let answer = piped(&["generate", "values", "-"], harmless.to_string());
     assert_eq!(answer.code, 0, "{}", answer.err);
@@ -86,7 +86,7 @@ fn impact_lists_a_resource_once_and_counts_all_its_pods() {
 }
 
 #[test]
-fn an_exception_for_a_resource_holds_for_all_components() {
+fn exception_for_a_custom_resource_covers_all_components() {
     let create =
         ["exception", "create", "rf/failover", "-n", "shop", "--in", "platform", "--for", "30d", "--reason", "a move"];
     let exception = piped(&[&create[..], &["--rule", REQUEST]].concat(), "").out;

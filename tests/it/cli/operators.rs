@@ -82,16 +82,16 @@ fn score(case: &Path, files: &[&str]) -> (usize, usize) {
 }
 
 #[test]
-fn a_resource_alone_tells_what_the_real_operator_made() {
-    let cases = recorded("a_resource_alone_tells_what_the_real_operator_made");
+fn model_from_a_custom_resource_matches_real_operator_output() {
+    let cases = recorded("model_from_a_custom_resource_matches_real_operator_output");
     let scores: Vec<(usize, usize)> = cases.iter().map(|case| score(case, &["resource.yaml"])).collect();
     let (right, unknown) = scores.iter().fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
     assert!(unknown * 10 <= right, "{unknown} unknown, {right} right");
 }
 
 #[test]
-fn children_settle_what_was_unknown_and_are_not_reported_again() {
-    for case in recorded("children_settle_what_was_unknown_and_are_not_reported_again") {
+fn child_workloads_resolve_unknown_facts_without_duplicate_findings() {
+    for case in recorded("child_workloads_resolve_unknown_facts_without_duplicate_findings") {
         let both = ["resource.yaml", "children.yaml"];
         assert_eq!(score(&case, &both).1, 0, "{}", case.display());
         let report = run_on("check", &case, &both);
@@ -106,8 +106,8 @@ fn children_settle_what_was_unknown_and_are_not_reported_again() {
 }
 
 #[test]
-fn children_alone_claim_nothing_that_the_resource_decides() {
-    for case in recorded("children_alone_claim_nothing_that_the_resource_decides") {
+fn child_workloads_alone_leave_quorum_and_maxmemory_unknown() {
+    for case in recorded("child_workloads_alone_leave_quorum_and_maxmemory_unknown") {
         for model in items(&run_on("inspect", &case, &["children.yaml"]), "workloads") {
             assert!(model["quorum"].is_null() && model["maxmemory_bytes"].is_null(), "{}: {model}", case.display());
         }
@@ -154,7 +154,7 @@ fn a_finding_points_at_the_line_of_the_resource() {
 }
 
 #[test]
-fn a_dump_is_judged_as_a_file_is() {
+fn audit_of_a_dump_judges_operator_resources() {
     let report = plimsoll(&["audit", "--from-dump", FAILOVER, "-o", "json"]).json();
     assert_eq!(of_rule(&report, "maxmemory-above-ratio")[0]["at"], "/spec/redis/customConfig/1");
     assert_eq!(report["summary"]["notJudged"], 0);
@@ -181,7 +181,7 @@ fn the_nodes_of_a_valkey_cluster_share_their_findings() {
 }
 
 #[test]
-fn advice_names_the_field_that_makes_the_operator_do_it() {
+fn advice_names_the_custom_resource_field_to_set() {
     let report =
         check(&resource("RedisReplication", &json!({"clusterSize": 3, "kubernetesConfig": opstree_config("1Gi")})));
     for (rule, start) in [
@@ -198,7 +198,7 @@ fn advice_names_the_field_that_makes_the_operator_do_it() {
 }
 
 #[test]
-fn what_the_operator_sets_beats_a_start_script_and_hides_passwords() {
+fn custom_config_overrides_a_start_script_and_passwords_are_redacted() {
     let redis = json!({
         "command": ["sh", "-c", "exec redis-server /redis/redis.conf --maxmemory 900mb"],
         "customConfig": ["maxmemory 600mb", "requirepass hunter2", "masterauth hunter2 "],
@@ -219,7 +219,7 @@ fn valkeys_config_beats_the_arguments_of_a_merged_container() {
 }
 
 #[test]
-fn a_file_from_an_annotation_depends_on_the_gate() {
+fn opstree_config_from_an_annotation_depends_on_the_feature_gate() {
     let item = json!({"path": "redis-additional.conf", "fieldRef": {"fieldPath": "metadata.annotations['conf']"}});
     let mounts = json!({
         "volume": [{"name": "conf", "downwardAPI": {"items": [item]}}],
@@ -242,7 +242,7 @@ fn a_file_from_an_annotation_depends_on_the_gate() {
 }
 
 #[test]
-fn a_redis_sentinel_watches_its_replication() {
+fn redis_sentinel_resource_gives_its_replication_sentinel_topology() {
     let replication =
         resource("RedisReplication", &json!({"clusterSize": 3, "kubernetesConfig": opstree_config("1Gi")}));
     let watch =
@@ -280,7 +280,7 @@ fn opstree_takes_its_password_from_a_variable() {
 }
 
 #[test]
-fn only_the_sentinels_of_the_resource_count_as_at_admission() {
+fn sentinels_are_counted_per_custom_resource() {
     let embedded = json!({"image": "quay.io/opstree/redis-sentinel:v7.0.15", "size": 2});
     let replication = json!({"clusterSize": 3, "kubernetesConfig": opstree_config("1Gi"), "sentinel": embedded});
     let watch = json!({"clusterSize": 5, "kubernetesConfig": opstree_config("64Mi"),
@@ -307,7 +307,7 @@ fn a_valkey_cluster_counts_all_nodes_and_reports_a_written_password() {
 }
 
 #[test]
-fn absurd_fields_are_survived() {
+fn wrongly_typed_custom_resource_fields_do_not_crash() {
     let fields = [
         "redis",
         "sentinel",

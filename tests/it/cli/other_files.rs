@@ -6,7 +6,7 @@ const NAMESPACE: (&str, &str) = ("namespace.yaml", "apiVersion: v1\nkind: Namesp
 const RESOURCE: &str = "{\n  apiVersion: 'redis.redis.opstreelabs.in/v1beta2',\n  kind: 'Redis',\n}\n";
 
 #[test]
-fn each_language_gets_its_pipe() {
+fn unrendered_file_types_get_a_render_command_and_fail_from_ruleset_0_4() {
     let template = REDIS.replace("redis:7.4.6", "{{ redis_image }}");
     let script = format!("#!/bin/sh\nkubectl apply -f - <<END\n{REDIS}END\n");
     let task = format!("- kubernetes.core.k8s:\n    definition:\n      {}", REDIS.replace('\n', "\n      "));
@@ -32,7 +32,7 @@ fn each_language_gets_its_pipe() {
 }
 
 #[test]
-fn clients_prose_and_other_platforms_are_not_named() {
+fn clients_docs_and_non_kubernetes_files_are_not_reported() {
     let waiting =
         "apiVersion: v1\nkind: Pod\nspec:\n  containers:\n  - image: redis:8\n    command: [redis-cli, -h, cache]\n";
     let repository = Repository::new(&[
@@ -52,7 +52,7 @@ fn clients_prose_and_other_platforms_are_not_named() {
 }
 
 #[test]
-fn the_pipe_judges_a_template_and_so_does_its_name() {
+fn template_is_judged_through_the_suggested_pipe_or_as_a_path() {
     let mut repository = Repository::new(&[NAMESPACE, ("production.tmpl", REDIS)]);
     repository.path = "/usr/bin:/bin".to_owned();
     let named = repository.check(".").err;
@@ -64,14 +64,14 @@ fn the_pipe_judges_a_template_and_so_does_its_name() {
 }
 
 #[test]
-fn jsonnet_that_is_named_gets_its_pipe_too() {
+fn jsonnet_file_given_as_a_path_gets_a_render_command() {
     let text = RESOURCE.replace("'Redis',", "'Redis', metadata: { name: 'a' + 'b' },");
     let err = Repository::new(&[("cache.jsonnet", &text)]).check("cache.jsonnet").err;
     assert!(err.contains("`jsonnet FILE | plimsoll check -`"), "{err}");
 }
 
 #[test]
-fn a_library_is_rendered_through_its_environment() {
+fn jsonnet_library_gets_the_tanka_command_of_its_environment() {
     let repository = Repository::new(&[
         ("lib/redis/main.libsonnet", RESOURCE),
         ("environments/prod/main.jsonnet", "import 'redis/main.libsonnet'"),

@@ -117,7 +117,7 @@ fn a_workload_of_any_kind_without_a_pod_is_down() {
 }
 
 #[test]
-fn an_operators_resource_has_the_outage_of_its_workload() {
+fn outage_is_attributed_to_the_owning_custom_resource() {
     let owner = "{apiVersion: dragonflydb.io/v1alpha1, kind: Dragonfly, name: queue, controller: true}";
     let mut dump = Dump::read("never-ready").with("StatefulSet", &format!("metadata: {{ownerReferences: [{owner}]}}"));
     dump.0.push(json!({
@@ -145,7 +145,7 @@ fn a_lost_node_is_named() {
 }
 
 #[test]
-fn the_events_of_an_earlier_pod_explain_nothing() {
+fn events_of_a_pod_with_another_uid_are_ignored() {
     Dump::read("never-ready")
         .with("Event", "involvedObject: {uid: other}")
         .says("dying", "does not pass its readiness probe");
@@ -171,7 +171,7 @@ fn no_password_is_shown() {
 }
 
 #[test]
-fn a_message_is_bounded_and_stays_text_in_every_format() {
+fn event_message_is_truncated_and_escaped_in_every_format() {
     let message = format!("Multi-Attach <img src=x> [a](b)\n::error::x \u{1b}[2J {}", "ü".repeat(5000));
     let dump = Dump::read("multi-attach").with("Event", &format!("message: {}", json!(message)));
     for format in ["text", "short", "json", "sarif", "junit", "markdown", "html", "github"] {
@@ -184,7 +184,7 @@ fn a_message_is_bounded_and_stays_text_in_every_format() {
 }
 
 #[test]
-fn a_server_that_restarted_beside_a_crashed_one_lacks_opstrees_maxmemory() {
+fn opstree_pod_started_beside_an_unready_pod_is_reported() {
     let dump = std::fs::read_to_string(root().join("tests/fixtures/engine/late-maxmemory.yaml")).unwrap();
     for (dump, is_told) in [(dump.replace("T09:20:00Z", "T10:20:00Z"), false), (dump, true)] {
         let printed = piped(&["audit", "-A", "--from-dump", "-"], dump).out;

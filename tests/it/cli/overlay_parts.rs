@@ -40,7 +40,7 @@ const SIZE: &str = "redis: {resources: {requests: {memory: 512Mi}, limits: {memo
 const TOO_LOW: &str = "memory-request-below-limit";
 
 #[test]
-fn a_missing_part_costs_only_itself() {
+fn overlay_is_judged_without_its_unavailable_parts() {
     let cache =
         REDIS.replace("Deployment", "StatefulSet").replacen("spec:", "spec:\n  serviceName: cache\n  replicas: 3", 1);
     let files =
@@ -111,7 +111,7 @@ fn each_of_the_helm_charts_is_traced_and_fixed_in_its_own_values() {
 }
 
 #[test]
-fn a_dependency_that_stands_in_leaves_its_parents_server_proven() {
+fn substitute_dependency_assumption_excludes_the_parent_chart() {
     let Some(repository) = with_chart("overlay_parts::dependency") else { return };
     let dependency = "{name: kv, alias: jobs, version: 2.0.0, repository: 'https://example.invalid'}";
     repository.write(

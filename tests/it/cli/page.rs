@@ -94,8 +94,8 @@ fn shown(dom: &str) -> usize {
 }
 
 #[test]
-fn the_page_searches_and_keeps_to_itself() {
-    let Some(browser) = Browser::find("the_page_searches_and_keeps_to_itself") else { return };
+fn html_page_searches_escapes_names_and_makes_no_requests() {
+    let Some(browser) = Browser::find("html_page_searches_escapes_names_and_makes_no_requests") else { return };
     let mut hostile = statefulset(HOSTILE).args(&[]).build();
     hostile["metadata"]["labels"] = json!({ HOSTILE: HOSTILE });
     hostile["spec"]["template"]["spec"]["containers"][0]["name"] = json!(HOSTILE);
@@ -118,8 +118,8 @@ fn the_page_searches_and_keeps_to_itself() {
 }
 
 #[test]
-fn a_long_table_is_folded_and_searched_whole() {
-    let Some(browser) = Browser::find("a_long_table_is_folded_and_searched_whole") else { return };
+fn long_table_is_collapsed_and_search_covers_all_rows() {
+    let Some(browser) = Browser::find("long_table_is_collapsed_and_search_covers_all_rows") else { return };
     let sets: Vec<_> = (0..60).map(|number| statefulset(&format!("cache-{number}x")).build()).collect();
     let page = piped(&["check", "-", "-o", "html"], json!(sets).to_string()).out;
     let folder = tempfile::tempdir().unwrap();
@@ -162,7 +162,7 @@ fn rows(page: &str) -> Vec<&str> {
 }
 
 #[test]
-fn each_row_has_its_bar_and_the_worst_comes_first() {
+fn rows_have_memory_bars_and_are_sorted_worst_first() {
     let with = |name, maxmemory| statefulset(name).args(&["--maxmemory", maxmemory]).build();
     let sets = json!([with("fits", "256mb"), with("above", "2gb"), with("far-above", "70gb"), with("unbounded", "0")]);
     let page = piped(&["check", "-", "-o", "html"], sets.to_string()).out;

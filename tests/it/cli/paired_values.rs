@@ -26,7 +26,7 @@ fn add_chart(repository: &Repository, folder: &str) {
 }
 
 #[test]
-fn init_gives_the_command_for_a_missing_chart_whose_defaults_are_then_not_judged() {
+fn init_suggests_helm_pull_and_the_chart_renders_with_user_values() {
     let Some(repository) = Repository::with_tools("paired_values::missing", &[("values.yaml", VALUES)]) else { return };
     let said = repository.plimsoll("init").out;
     assert!(said.contains("bitnamicharts/redis --untar --untardir vendor/bitnami\n  plimsoll check ."), "{said}");
@@ -37,7 +37,7 @@ fn init_gives_the_command_for_a_missing_chart_whose_defaults_are_then_not_judged
 }
 
 #[test]
-fn a_purpose_is_kept_until_the_chart_is_there() {
+fn purpose_declared_before_the_chart_is_pulled_still_applies() {
     let Some(repository) = Repository::with_tools("paired_values::purpose", &[("values.yaml", VALUES)]) else { return };
     repository.plimsoll("init --purpose cache");
     add_chart(&repository, "vendor/bitnami/redis");
@@ -45,7 +45,7 @@ fn a_purpose_is_kept_until_the_chart_is_there() {
 }
 
 #[test]
-fn init_knows_the_values_of_groundhog2ks_chart() {
+fn init_recognizes_groundhog2k_values() {
     let values = "storage: {requestedSize: 1Gi}\nredisConfig: appendonly yes\n";
     let said = Repository::new(&[("values.yaml", values)]).plimsoll("init").out;
     assert!(said.contains("values of groundhog2k/redis"), "{said}");
@@ -96,7 +96,7 @@ fn the_defaults_are_judged_if_no_environment_renders() {
 }
 
 #[test]
-fn a_release_of_the_own_published_chart_is_rendered_from_its_source() {
+fn release_of_a_published_local_chart_is_rendered_from_source() {
     let Some(repository) = Repository::with_tools("paired_values::published", &[("prod.yaml", RELEASE)]) else {
         return;
     };

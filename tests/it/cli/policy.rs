@@ -77,7 +77,7 @@ items:
 ";
 
 #[test]
-fn policy_check_warns_of_exceptions_that_do_not_count() {
+fn policy_check_warns_of_ineffective_and_expired_exceptions() {
     let (code, stdout, stderr) = run(plimsoll(&["policy", "check", "-"]).write_stdin(UNHONOURED));
     assert_eq!((code, stderr.as_str()), (0, ""));
     let expected = "<stdin>:10:34: warning: metadata.namespace: this exception has no effect yet; list shop under spec.exceptions.namespaces in a RedisPolicy
@@ -95,7 +95,7 @@ fn policy_check_warns_of_exceptions_that_do_not_count() {
 }
 
 #[test]
-fn what_can_not_be_read_is_told_with_what_was_expected() {
+fn unreadable_policy_path_error_states_the_expected_input() {
     let folder = tempfile::tempdir().unwrap();
     let at = folder.path().to_str().unwrap();
     let wide = folder.path().join("wide.yaml");
@@ -141,7 +141,7 @@ fn folder_of_ledger(cases: &[&str]) -> tempfile::TempDir {
 }
 
 #[test]
-fn policy_test_passes_on_cases_that_hold() {
+fn policy_test_passes_when_expectations_match() {
     let folder = folder_of_ledger(&["evicting", "evicting-as-before", "too-large"]);
     let (code, stdout, stderr) = run(&mut plimsoll(&["policy", "test", folder.path().to_str().unwrap()]));
     assert_eq!((code, stderr.as_str()), (0, ""), "{stdout}");
@@ -150,14 +150,14 @@ fn policy_test_passes_on_cases_that_hold() {
 
 /// Policies of three teams, as docs/policies.md would have them written.
 #[test]
-fn policies_of_teams_do_what_they_want() {
+fn example_team_policies_pass_policy_test() {
     let (code, stdout, stderr) = run(&mut plimsoll(&["policy", "test", fixtures().join("teams").to_str().unwrap()]));
     assert_eq!((code, stderr.as_str()), (0, ""), "{stdout}");
     assert!(stdout.ends_with("3 cases, 0 failed\n"), "{stdout}");
 }
 
 #[test]
-fn policy_test_says_what_does_not_come_out() {
+fn policy_test_reports_mismatched_expectations() {
     let folder = folder_of_ledger(&["evicting"]);
     let case = folder.path().join("cases/evicting");
     let expect = |text: &str| fs::write(case.join("expect.yaml"), text).unwrap();
@@ -187,7 +187,7 @@ fn test_folder(folder: &tempfile::TempDir) -> (i32, String, String) {
 }
 
 #[test]
-fn what_is_expected_is_checked_as_policies_are() {
+fn invalid_expect_yaml_is_reported_with_its_location() {
     let folder = folder_of_ledger(&["evicting"]);
     let case = folder.path().join("cases/evicting");
     fs::remove_file(case.join("expect.yaml")).unwrap();
@@ -237,7 +237,7 @@ fn what_is_expected_is_checked_as_policies_are() {
 }
 
 #[test]
-fn a_case_holds_one_file_of_expectations_and_notes_what_is_not_updated() {
+fn policy_test_takes_one_expect_file_and_notes_unmatched_before_objects() {
     let folder = folder_of_ledger(&["evicting"]);
     let case = folder.path().join("cases/evicting");
     fs::remove_file(case.join("expect.yaml")).unwrap();
@@ -282,7 +282,7 @@ spec:
 }
 
 #[test]
-fn why_says_what_was_written_and_whether_it_holds() {
+fn why_shows_owned_values_and_drift() {
     let why = |object: String, arguments: &[&str]| run(plimsoll(&[&["why"], arguments].concat()).write_stdin(object));
     let (code, stdout, _) = why(stored("1Gi", "768mb"), &["-"]);
     assert_eq!(code, 0);
@@ -313,7 +313,7 @@ fn why_says_what_was_written_and_whether_it_holds() {
 }
 
 #[test]
-fn why_says_where_there_is_nothing() {
+fn why_reports_missing_or_unreadable_marks_and_unknown_workloads() {
     let why = |object: &str, arguments: &[&str]| run(plimsoll(&[&["why"], arguments].concat()).write_stdin(object));
     let object = stored("1Gi", "768mb");
     let bare = object.replace("plimsoll.dev/applied", "other");
@@ -329,7 +329,7 @@ fn why_says_where_there_is_nothing() {
 }
 
 #[test]
-fn policy_test_honours_exceptions_that_hold() {
+fn policy_test_honours_only_unexpired_exceptions() {
     let outcome = |expires: &str| {
         let folder = tempfile::tempdir().unwrap();
         let case = folder.path().join("cases/ledger");

@@ -41,7 +41,7 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
-fn encodings_change_no_finding_and_no_place() {
+fn file_encoding_does_not_change_findings_or_locations() {
     let plain = check_text(format!("# a comment\n{}", cart()));
     let place = |answer: &Answer| {
         let found = finding(answer, "maxmemory-above-ratio");
@@ -60,7 +60,7 @@ fn encodings_change_no_finding_and_no_place() {
 }
 
 #[test]
-fn the_last_of_two_keys_counts_with_a_note() {
+fn last_duplicate_key_wins_with_a_note() {
     let answer = check("duplicate-key.yaml");
     exits(&answer, 14);
     says(&answer, "key `app` is duplicated in this mapping; first on line 30; the last one counts");
@@ -79,10 +79,10 @@ fn a_merge_overrides_the_keys_before_it() {
 
 /// The unit tests of `yaml` hold Plimsoll to the same answers.
 #[test]
-fn kubectl_gives_the_recorded_answers() {
+fn kubectl_parses_yaml_as_recorded() {
     let kubectl = match tool("kubectl") {
         Ok(kubectl) => kubectl,
-        Err(why) => return left_out("kubectl_gives_the_recorded_answers", &why),
+        Err(why) => return left_out("kubectl_parses_yaml_as_recorded", &why),
     };
     let cases: Vec<(String, Value)> = serde_json::from_str(include_str!("../../data/kubectl-yaml.json")).unwrap();
     for (text, expected) in cases {
@@ -95,7 +95,7 @@ fn kubectl_gives_the_recorded_answers() {
 }
 
 #[test]
-fn the_text_around_a_release_of_helm_is_left_out() {
+fn non_manifest_text_in_helm_output_is_skipped() {
     exits(&check("helm-dry-run.yaml"), 14);
     for name in ["helm3-get-all", "helm3-install-dry-run", "helm4-get-all", "helm4-upgrade-dry-run-debug"] {
         let answer = check(&format!("{name}.txt"));
@@ -108,7 +108,7 @@ fn the_text_around_a_release_of_helm_is_left_out() {
 }
 
 #[test]
-fn objects_without_a_namespace_join_their_rendering() {
+fn objects_without_a_namespace_assume_the_only_one_in_the_input() {
     let answer = check("namespace-on-some-objects.yaml");
     assert_eq!(finding(&answer, "maxmemory-above-ratio")["object"]["namespace"], "shop");
     for rule in ["governing-service-missing", "pdb-missing"] {
@@ -132,7 +132,7 @@ fn objects_without_a_namespace_join_their_rendering() {
 }
 
 #[test]
-fn what_the_api_server_refuses_is_said_by_check_and_try() {
+fn api_schema_errors_are_reported_by_check_and_try() {
     for (from, to, said) in [
         ("- /etc/redis/redis.conf", "- --appendonly\n            - yes", "refuses true or false"),
         ("namespace: shop", "namespace: no", "where a string belongs (/metadata/namespace)"),
@@ -163,7 +163,7 @@ fn invisible_characters_in_redis_conf_are_named() {
 }
 
 #[test]
-fn an_ignore_in_the_wrong_place_is_named() {
+fn misplaced_ignore_annotation_is_reported() {
     says(&check("ignore-on-pod.yaml"), "it belongs in metadata.annotations of the StatefulSet");
     let ignore = "{plimsoll.dev/ignore: probe-timeout-short}";
     for (from, to, said) in [
@@ -188,7 +188,7 @@ fn an_ignore_shows_its_reason() {
 }
 
 #[test]
-fn policies_are_read_alike() {
+fn policy_files_accept_other_encodings_and_duplicate_keys() {
     let policy = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: a}\nspec:\n  rules:\n    \
                   probe-timeout-short: deny\n    probe-timeout-short: 'off'\n";
     let latin = [b"# Gr\xF6\xDFe\n---\n", policy.as_bytes()].concat();

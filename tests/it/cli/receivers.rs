@@ -35,7 +35,7 @@ fn every_location_of_an_audit_has_a_file_and_a_line() {
 }
 
 #[test]
-fn sarif_holds_only_what_counts_unless_asked() {
+fn sarif_omits_suppressed_unknown_and_fixed_findings_by_default() {
     let mut ignored = statefulset("ignored").build();
     ignored["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "maxmemory-missing"});
     let sets = json!([ignored, statefulset("unknown").args(&["/conf/redis.conf"]).build()]).to_string();
@@ -49,7 +49,7 @@ fn sarif_holds_only_what_counts_unless_asked() {
 }
 
 #[test]
-fn a_name_is_no_link_in_sarif_and_no_formula_in_any_locale() {
+fn names_cannot_inject_sarif_links_or_csv_formulas() {
     let set = statefulset("a;=1+1;b").container("name", json!("[read this](https://example.com) {0}")).build();
     let check = |format| piped(&["check", "-", "-o", format], set.to_string());
     let log = check("sarif").json();
@@ -60,7 +60,7 @@ fn a_name_is_no_link_in_sarif_and_no_formula_in_any_locale() {
 }
 
 #[test]
-fn markdown_fits_a_comment() {
+fn markdown_is_truncated_to_the_github_comment_limit() {
     let folder = tempfile::tempdir().unwrap();
     let save = |name: &str, count: usize| {
         let sets: Vec<Value> = (0..count).map(|number| statefulset(&format!("cache-{number}")).build()).collect();
@@ -77,7 +77,7 @@ fn markdown_fits_a_comment() {
 }
 
 #[test]
-fn junit_has_a_case_and_no_two_alike() {
+fn junit_has_at_least_one_test_case_and_no_duplicates() {
     let folder = tempfile::tempdir().unwrap();
     for name in ["dev", "prod"] {
         fs::create_dir(folder.path().join(name)).unwrap();

@@ -18,7 +18,7 @@ fn condense(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_values_of_size() {
+fn helm_values_from_size_match_the_snapshot() {
     const LOADS: [&str; 3] = [
         "--data 1Gi --purpose cache",
         "--data 1Gi --purpose queue --profile resilient",
@@ -98,7 +98,7 @@ fn make_set((chart, component, container, signs): (&str, &str, &str, &str)) -> V
 }
 
 #[test]
-fn the_values_in_findings() {
+fn helm_values_in_findings_match_the_snapshot() {
     let mut record = Vec::new();
     for section in SECTIONS {
         record.push(format!("\n== {}, {}", section.0, section.1));
@@ -114,7 +114,7 @@ fn the_values_in_findings() {
 }
 
 #[test]
-fn the_values_of_generate() {
+fn helm_values_from_generate_match_the_snapshot() {
     let mut record = Vec::new();
     for section @ (chart, component, container, _) in SECTIONS {
         let mut set = make_set(section);
@@ -184,7 +184,7 @@ fn read_releases(key: &str) -> serde_json::Map<String, Value> {
 }
 
 #[test]
-fn the_values_of_fix_for_the_known_shapes() {
+fn helm_values_from_fix_match_the_snapshot_for_chart_shapes() {
     let mut record = Vec::new();
     for (name, releases) in read_releases("shapes") {
         for (index, release) in releases.as_array().unwrap().iter().enumerate() {
@@ -200,8 +200,8 @@ fn the_values_of_fix_for_the_known_shapes() {
 /// Takes the first release of each chart, and its first with Sentinels.
 #[test]
 #[ignore = "long: renders the public charts some hundred times"]
-fn the_values_of_fix_for_the_public_charts() {
-    const TEST: &str = "cli::the_values_of_fix_for_the_public_charts";
+fn helm_values_from_fix_match_the_snapshots_for_public_charts() {
+    const TEST: &str = "cli::helm_values_from_fix_match_the_snapshots_for_public_charts";
     let Some(charts) = std::env::var_os("PLIMSOLL_CHARTS") else {
         return left_out(TEST, "PLIMSOLL_CHARTS names no folder of unpacked charts");
     };

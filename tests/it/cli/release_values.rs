@@ -114,7 +114,7 @@ fn argo_cd_values_are_merged_as_argo_cd_does() {
 }
 
 #[test]
-fn a_release_whose_values_are_unknown_is_named_and_its_chart_is_not_judged_instead() {
+fn release_with_unknown_values_is_reported_and_not_judged_by_defaults() {
     let Some(repository) = Repository::with_tools("release_values::unknown", &CHART) else { return };
     let secret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: extra}}\n";
     for (release, reason) in [
@@ -131,7 +131,7 @@ fn a_release_whose_values_are_unknown_is_named_and_its_chart_is_not_judged_inste
 }
 
 #[test]
-fn a_chart_is_told_its_cluster_and_its_errors_name_the_option() {
+fn kube_version_and_api_versions_reach_helm_and_errors_name_the_option() {
     let Some(repository) = Repository::with_tools("release_values::cluster", &CHART[..3]) else { return };
     repository.write("chart/Chart.yaml", &format!("{}kubeVersion: 1.19.x\n", CHART[0].1));
     let needs = "{{ if not (.Capabilities.APIVersions.Has \"a.example/v1\") }}{{ fail \"no operator\" }}{{ end }}";
@@ -181,7 +181,7 @@ fn log_helm(repository: &mut Repository) -> PathBuf {
 }
 
 #[test]
-fn a_chart_is_rendered_for_a_dependency_only_if_that_may_matter() {
+fn chart_with_dependencies_is_rendered_only_if_it_may_run_or_use_redis() {
     let Some(mut repository) = Repository::with_tools("release_values::dependencies", &[]) else { return };
     let log = log_helm(&mut repository);
     let write_chart = |name: &str, dependency: &str| {
@@ -244,7 +244,7 @@ fn try_renders_as_check_does() {
 }
 
 #[test]
-fn a_target_path_wins_over_inline_values_where_it_does_in_flux() {
+fn flux_target_path_precedence_matches_flux() {
     let Some(repository) = Repository::with_tools("release_values::target", &CHART) else { return };
     repository.write("chart/templates/pod.yaml", &POD.replace(".Values.size", "(.Values.redis).size"));
     repository.write("maps.yaml", &MAPS.replace("maxmemory: 5gb", "redis: {a: b}"));
@@ -273,7 +273,7 @@ fn flux_shortens_a_release_name_and_adds_common_metadata() {
 }
 
 #[test]
-fn generators_give_the_applications_that_argo_cd_makes() {
+fn application_set_generators_expand_as_in_argo_cd() {
     let Some(repository) = Repository::with_tools("release_values::generators", &CHART) else { return };
     repository.write("sites/a.yaml", "{name: a, size: 2gb}");
     repository.write("sites/eu/b.yaml", "{name: b, size: 3gb}");
@@ -310,7 +310,7 @@ fn a_hydrators_release_fails_a_run_only_from_ruleset_0_4() {
 }
 
 #[test]
-fn a_field_that_is_not_applied_gets_its_object_named() {
+fn unsupported_deployer_field_is_reported_and_fails_from_ruleset_0_4() {
     let Some(repository) = Repository::with_tools("release_values::fields", &CHART) else { return };
     repository.write("plain/cache.yaml", REDIS);
     let sync = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: a}, \

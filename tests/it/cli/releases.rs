@@ -118,7 +118,7 @@ fn releases_are_named_offline_and_judged_with_downloads() {
 }
 
 #[test]
-fn remote_bases_and_dependencies_wait_for_the_flag() {
+fn remote_bases_and_dependencies_need_allow_download() {
     let Some(repository) = Repository::with_tools("releases::remote", &[]) else { return };
     let (url, requests) = serve();
     repository.write("overlay/kustomization.yaml", &format!("namespace: a\nResources: ['{url}/cache.yaml']\n"));

@@ -146,7 +146,7 @@ fn a_dependency_on_disk_is_rendered_only_with_its_parent() {
 }
 
 #[test]
-fn a_missing_tool_is_one_line_and_matters_only_for_redis() {
+fn missing_render_tool_is_reported_once_and_fails_only_for_redis() {
     let repository = Repository::new(&BASE);
     repository.write("a/kustomization.yaml", "resources: [../base]\n");
     repository.write("b/kustomization.yaml", "resources: [../base]\n");
@@ -199,7 +199,7 @@ fn a_plugin_is_never_run() {
 }
 
 #[test]
-fn git_ignored_folders_are_skipped_unless_they_are_named() {
+fn git_ignored_folders_are_skipped_unless_given_as_paths() {
     let bad = REDIS.replace("192mb", "4gb");
     let repository = Repository::new(&[
         (".gitignore", "build/\n*.out.yaml\n"),

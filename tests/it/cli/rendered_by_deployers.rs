@@ -30,7 +30,7 @@ fn list_workloads(repository: &Repository) -> Vec<String> {
 }
 
 #[test]
-fn an_overlay_that_another_builds_on_is_judged_where_it_is_deployed() {
+fn base_overlay_is_also_judged_if_it_is_deployed() {
     let Some(repository) = Repository::with_tools("deployers::inner", &BASE) else { return };
     repository.write("base/kustomization.yaml", "namespace: base\nresources: [cache.yaml]\n");
     repository.write("overlays/prod/kustomization.yaml", "namespace: prod\nresources: [../../base]\n");
@@ -43,7 +43,7 @@ fn an_overlay_that_another_builds_on_is_judged_where_it_is_deployed() {
 }
 
 #[test]
-fn options_are_applied_and_findings_point_at_them() {
+fn deployer_options_are_applied_and_findings_point_at_them() {
     let Some(repository) = Repository::with_tools("deployers::options", &BASE) else { return };
     let common = "commonMetadata: {labels: {team: a}}";
     repository

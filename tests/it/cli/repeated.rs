@@ -41,7 +41,7 @@ redis:
 ";
 
 #[test]
-fn a_line_under_three_overlays_is_one_finding() {
+fn finding_shared_by_three_overlays_is_shown_once() {
     let bad = REDIS.replace("192mb", "4gb");
     let files = [("base/kustomization.yaml", "resources: [cache.yaml]\n"), ("base/cache.yaml", bad.as_str())];
     let Some(repository) = Repository::with_tools("repeated::overlays", &files) else { return };

@@ -66,7 +66,7 @@ fn only_new_findings_fail_a_pipeline() {
 }
 
 #[test]
-fn fixed_is_said_only_where_it_is_known() {
+fn diff_distinguishes_unseen_gone_and_suppressed_from_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let save = |name: &str, object: Value| save(folder.path(), name, &[object, headless_service("a")]);
     let before = save("before", unbounded("a").build());
@@ -84,7 +84,7 @@ fn fixed_is_said_only_where_it_is_known() {
 
 /// The same workload in two folders has the same findings twice.
 #[test]
-fn a_finding_that_is_there_once_more_is_new() {
+fn duplicate_finding_in_a_second_folder_is_new() {
     let folder = tempfile::tempdir().unwrap();
     let manifest = |name: &str| {
         let path = folder.path().join(name);
@@ -108,7 +108,7 @@ fn a_finding_that_is_there_once_more_is_new() {
 }
 
 #[test]
-fn what_is_saved_comes_out_as_it_was() {
+fn saved_report_renders_like_the_original_run() {
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("saved.json").to_str().unwrap().to_owned();
     let output = format!("json={saved}");
@@ -121,7 +121,7 @@ fn what_is_saved_comes_out_as_it_was() {
 }
 
 #[test]
-fn what_is_no_report_is_refused() {
+fn invalid_report_file_exits_2() {
     let folder = tempfile::tempdir().unwrap();
     let newer = folder.path().join("newer.json");
     fs::write(&newer, r#"{"version": 2, "anything": []}"#).unwrap();
@@ -140,7 +140,7 @@ fn what_is_no_report_is_refused() {
 
 /// The reports that docs/report.md shows.
 #[test]
-fn the_saved_examples_keep_the_contract() {
+fn example_reports_match_the_schema() {
     for name in ["monday.json", "friday.json"] {
         let text = fs::read_to_string(root().join("tests/fixtures/reports").join(name)).unwrap();
         conforms(&serde_json::from_str(&text).unwrap(), "check.schema.json");
@@ -148,7 +148,7 @@ fn the_saved_examples_keep_the_contract() {
 }
 
 #[test]
-fn what_a_server_said_is_fixed_only_where_it_was_asked_again() {
+fn live_finding_is_fixed_only_if_the_server_was_queried_again() {
     let folder = tempfile::tempdir().unwrap();
     let audit = |name: &str, megabytes: Option<u64>| {
         let path = folder.path().join(name).to_str().unwrap().to_owned();
@@ -168,7 +168,7 @@ fn what_a_server_said_is_fixed_only_where_it_was_asked_again() {
 }
 
 #[test]
-fn lists_of_a_difference_hold_only_what_is_new() {
+fn diff_as_gitlab_junit_or_csv_lists_only_new_findings() {
     let folder = tempfile::tempdir().unwrap();
     let one = save(folder.path(), "one", &[unbounded("a").build()]);
     let two = save(folder.path(), "two", &[unbounded("a").build(), headless_service("b"), unbounded("b").build()]);
@@ -180,7 +180,7 @@ fn lists_of_a_difference_hold_only_what_is_new() {
 }
 
 #[test]
-fn a_workload_without_replicas_is_not_killed() {
+fn zero_replica_workload_is_not_counted_as_uncapped() {
     let folder = tempfile::tempdir().unwrap();
     let saved = save(folder.path(), "one", &[unbounded("a").build(), unbounded("b").replicas(0).build()]);
     assert!(plimsoll(&["report", &saved, "-o", "html"]).out.contains("1 of 2 workloads has no memory cap"));

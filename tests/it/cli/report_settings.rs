@@ -65,7 +65,7 @@ fn the_audit_takes_the_settings_of_a_webhook_with_ruleset_0_6() {
 }
 
 #[test]
-fn a_diff_warns_first_of_other_settings() {
+fn diff_warns_if_the_reports_used_different_settings() {
     let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", SETTINGS)]);
     for (name, options) in [("a", ""), ("b", "--no-config"), ("c", "--no-config --profile resilient --ruleset 0.6")] {
         repository.plimsoll(&format!("audit {options} -o json={name}.json --from-dump redis.yaml"));
@@ -81,7 +81,7 @@ fn a_diff_warns_first_of_other_settings() {
 }
 
 #[test]
-fn a_saved_report_fails_as_its_run_did() {
+fn saved_report_reproduces_the_exit_code_and_failures_of_its_run() {
     let repository = Repository::new(&[("redis.yaml", &fixture("saved-gate.yaml"))]);
     repository.write("web.yaml", &statefulset("web").image("nginx").build().to_string());
     repository.plimsoll("check web.yaml -o json=old.json");
@@ -102,7 +102,7 @@ fn a_saved_report_fails_as_its_run_did() {
 }
 
 #[test]
-fn a_diff_fails_for_what_the_later_run_could_not_judge() {
+fn diff_fails_for_unjudged_objects_from_ruleset_0_6() {
     let other = fs::read_to_string(root().join("tests/fixtures/cases/operators/other-operator.yaml")).unwrap();
     let repository = Repository::new(&[("other.yaml", &other)]);
     for (ruleset, code) in [("0.4", 0), ("0.6", 1)] {
@@ -147,7 +147,7 @@ fn text_and_page_count_refusals_and_servers_that_can_lose_data() {
 }
 
 #[test]
-fn policy_check_warns_of_a_custom_rule_that_is_taken_away() {
+fn policy_check_warns_if_another_policy_disables_a_custom_rule() {
     let checked = plimsoll(&["policy", "check", "tests/fixtures/installation/two-policies.yaml"]);
     assert_eq!(checked.code, 0);
     assert_has(

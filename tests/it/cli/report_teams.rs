@@ -33,7 +33,7 @@ fn save(folder: &Path, name: &str, objects: &[Value]) -> String {
 }
 
 #[test]
-fn a_workload_without_the_label_has_that_of_its_namespace() {
+fn team_label_falls_back_to_the_namespace_label() {
     let folder = tempfile::tempdir().unwrap();
     let saved = save(folder.path(), "saved", &company());
     let out = plimsoll(&["report", &saved, "--by", "label=team"]).out;
@@ -80,7 +80,7 @@ fn a_narrowed_report_equals_the_audit_of_its_namespaces() {
 }
 
 #[test]
-fn a_difference_is_narrowed_by_the_later_labels_and_written_twice() {
+fn diff_filters_by_the_newer_labels_and_writes_multiple_outputs() {
     let folder = tempfile::tempdir().unwrap();
     let mut objects = company();
     let old = save(folder.path(), "old", &objects[2..]);
@@ -103,7 +103,7 @@ fn a_difference_is_narrowed_by_the_later_labels_and_written_twice() {
 }
 
 #[test]
-fn nothing_is_green_beside_a_finding() {
+fn html_does_not_show_a_policy_violation_as_healthy() {
     let arguments = ["--maxmemory", "768mb", "--save", "", "--requirepass", "$(PASSWORD)"];
     let mut set = statefulset("cart").args(&arguments).build();
     set["metadata"]["annotations"] = json!({"plimsoll.dev/purpose": "cache"});
@@ -121,7 +121,7 @@ fn nothing_is_green_beside_a_finding() {
 }
 
 #[test]
-fn an_outage_is_in_the_difference_the_work_list_and_the_table() {
+fn outage_appears_in_the_diff_the_work_list_and_csv() {
     let folder = tempfile::tempdir().unwrap();
     let old = save(folder.path(), "old", &company());
     let new = format!("{old}-later");
@@ -163,7 +163,7 @@ fn audits_of_different_scopes_are_compared_with_a_warning() {
 }
 
 #[test]
-fn a_selection_that_matches_in_part_says_what_it_may_miss() {
+fn partially_matching_filter_warns_of_possible_omissions() {
     let folder = tempfile::tempdir().unwrap();
     let mut objects = company();
     objects.push(statefulset("till").namespace("attic").label("team", "payments").build());

@@ -53,7 +53,7 @@ fn the_webhook_and_policies_refuse_latest_with_the_reason() {
 }
 
 #[test]
-fn a_misspelt_ruleset_is_told_the_valid_ones() {
+fn invalid_ruleset_error_lists_the_valid_ones() {
     let repository = Repository::new(&[("redis.yaml", REDIS)]);
     for written in ["'v0.3'", "'0.3.0'", "3", "[0.3]"] {
         repository.write("plimsoll.toml", &format!("ruleset = {written}\n"));
@@ -86,7 +86,7 @@ fn an_unknown_number_warns_once_and_fails_nothing() {
 }
 
 #[test]
-fn only_a_terminal_is_told_of_a_newer_ruleset() {
+fn newer_ruleset_note_is_shown_only_on_a_terminal() {
     let repository = Repository::new(&[("redis.yaml", REDIS)]);
     let note = format!("the newest is {NEWEST_RULESET}");
     for command in ["check .", "fix . --diff", "audit --from-dump redis.yaml"] {

@@ -23,7 +23,7 @@ fn a_new_rule_denies_only_under_its_ruleset() {
 }
 
 #[test]
-fn minor_audit_findings_are_counted_until_asked_for() {
+fn minor_audit_findings_are_collapsed_unless_requested_or_failing() {
     let policy = file_with_only("baseline", &["cpu-request-low"]);
     let folded = piped(&["check", "-", "--policy", &policy, "--threshold", "medium"], OPEN).out;
     assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
@@ -72,7 +72,7 @@ fn custom_rules_read_images_labels_and_directives_but_no_password() {
 }
 
 #[test]
-fn rules_are_listed_by_group_in_words() {
+fn rules_list_filters_by_group_and_shows_profile_actions() {
     let listed = plimsoll(&["rules", "--group", "cpu"]).out;
     assert!(listed.contains("cpu-request-low  low, unsafe fix, ruleset 0.2"), "{listed}");
     assert!(listed.contains("baseline: audit; production: warn; cache: audit"), "{listed}");
@@ -84,7 +84,7 @@ fn rules_are_listed_by_group_in_words() {
 const DAEMONIZED: &str = "tests/fixtures/rulesets/daemonized.yaml";
 
 #[test]
-fn a_gate_on_denials_says_how_to_agree_with_the_chart() {
+fn fail_on_deny_suggests_the_ruleset_of_the_helm_chart() {
     let values = fs::read_to_string(root().join("deploy/chart/values.yaml")).unwrap();
     let values: serde_json::Value = serde_saphyr::from_str(&values).unwrap();
     let ruleset = values["ruleset"].as_str().unwrap();
@@ -103,7 +103,7 @@ fn a_gate_on_denials_says_how_to_agree_with_the_chart() {
 }
 
 #[test]
-fn a_gate_with_policy_files_speaks_only_of_workloads_that_none_matches() {
+fn fail_on_deny_suggests_a_policy_only_for_unmatched_workloads() {
     for (namespace, is_told) in [("shop", false), ("other", true)] {
         let policy = policy_for(namespace);
         let answer = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--policy", &policy]);
@@ -120,7 +120,7 @@ fn policy_for(namespace: &str) -> String {
 }
 
 #[test]
-fn a_finding_says_what_a_newer_ruleset_would_do() {
+fn finding_shows_its_action_under_a_newer_ruleset() {
     let policy = policy_for("shop");
     for (options, action) in [
         (&[][..], "warns; denies with --ruleset 0.2"),
@@ -136,7 +136,7 @@ fn a_finding_says_what_a_newer_ruleset_would_do() {
 }
 
 #[test]
-fn the_list_and_the_pages_say_what_waits_for_a_ruleset() {
+fn rules_and_explain_show_the_ruleset_that_an_action_needs() {
     let listed = plimsoll(&["rules"]).out;
     let full = plimsoll(&["rules", "-o", "json"]).json();
     for rule in plimsoll::rules::all() {

@@ -81,7 +81,7 @@ fn notes_are_merged_over_overlays() {
 }
 
 #[test]
-fn charts_of_clients_are_only_counted() {
+fn unrendered_client_charts_are_summarized_as_a_count() {
     let Some(repository) = Repository::with_tools("charts_of_clients", &[]) else { return };
     for (name, values) in
         [("web", "url: redis://a"), ("api", "url: redis://a"), ("wiki", "app: {redis: {enabled: true}}")]
@@ -131,7 +131,7 @@ fn the_summary_gives_no_count_beside_test_data() {
 }
 
 #[test]
-fn the_last_line_gives_the_download_without_values() {
+fn summary_suggests_allow_download_and_redacts_set_values() {
     let files = [("my apps/cache.yaml", RELEASE), ("my apps/web/Chart.yaml", "name: web")];
     let Some(repository) = Repository::with_tools("the_last_line", &files) else { return };
     let arguments = ["check", "my apps", "--set", "password=hunter2"];
@@ -142,7 +142,7 @@ fn the_last_line_gives_the_download_without_values() {
 }
 
 #[test]
-fn a_release_is_placed_in_its_own_file() {
+fn unjudged_release_is_located_in_its_own_file() {
     let top = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: apps}\nspec:\n  \
         path: ./apps\n  sourceRef: {kind: GitRepository, name: flux-system}\n  postBuild: {substitute: {APP: cache}}\n  \
         patches:\n  - target: {kind: HelmRelease}\n    patch: |\n      apiVersion: helm.toolkit.fluxcd.io/v2\n      \
@@ -155,7 +155,7 @@ fn a_release_is_placed_in_its_own_file() {
 }
 
 #[test]
-fn a_moving_tag_is_not_doubted_for_a_replaced_patch() {
+fn floating_tag_is_not_flagged_for_a_bug_of_an_old_patch_release() {
     for (tag, is_refused) in [("7-alpine", false), ("7.0.0", true)] {
         let manifest = REDIS.replace("7.4.6", tag).replace("--save, ''", "--save, 900 1");
         let out = Repository::new(&[("cache.yaml", &manifest)]).check(".").out;
@@ -164,7 +164,7 @@ fn a_moving_tag_is_not_doubted_for_a_replaced_patch() {
 }
 
 #[test]
-fn a_linked_configuration_is_read_and_counts_from_ruleset_0_4() {
+fn symlinked_config_is_read_and_fails_from_ruleset_0_4() {
     let repository = Repository::new(&[("cache.yaml", LINKED)]);
     assert_eq!(repository.places(".", "maxmemory-above-ratio").len(), 1);
     let older = repository.check(". --ruleset 0.3 --threshold high");

@@ -12,7 +12,7 @@ fn too_high() -> String {
 }
 
 #[test]
-fn the_file_gives_defaults_and_flags_win() {
+fn settings_file_sets_defaults_and_flags_override_them() {
     let bad = too_high();
     let repository = Repository::new(&[("apps/a.yaml", &bad), ("apps/old/a.yaml", &bad), ("other/a.yaml", &bad)]);
     repository.write("plimsoll.toml", "paths = ['apps']\nexclude = ['apps/old']\nnamespace = 'shop'\n");
@@ -37,7 +37,7 @@ fn the_file_gives_defaults_and_flags_win() {
 }
 
 #[test]
-fn mistakes_in_the_file_name_their_line() {
+fn settings_file_errors_include_the_line() {
     for (text, said) in [
         ("\nprofil = 'cache'", "plimsoll.toml:2:1: unknown key `profil`"),
         ("\n\nthreshold = 'severe'", "plimsoll.toml:3:13: unknown value `severe`"),
@@ -76,7 +76,7 @@ fn a_baseline_does_not_accept_a_new_fatal_finding_in_place_of_an_old_one() {
 }
 
 #[test]
-fn a_baseline_accepts_only_what_it_holds() {
+fn baseline_accepts_recorded_findings_but_not_new_or_worse_ones() {
     let repository = Repository::new(&[("a/cache.yaml", &too_high())]);
     assert_eq!(repository.check(". --baseline known.json").code, 2);
     assert_eq!(repository.check(". -o json=known.json").code, 14);

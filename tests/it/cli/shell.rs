@@ -76,7 +76,7 @@ fn every_short_help_fits_a_screen() {
 }
 
 #[test]
-fn manual_pages_and_completions_keep_what_the_short_help_leaves_out() {
+fn man_pages_and_completions_include_options_omitted_from_short_help() {
     assert!(!plimsoll(&["check", "-h"]).out.contains("--no-exit-codes"));
     for command in [["check", "--help"], ["man", "check"], ["completions", "zsh"]] {
         let text = plimsoll(&command).out.replace("\\-", "-");
@@ -85,14 +85,14 @@ fn manual_pages_and_completions_keep_what_the_short_help_leaves_out() {
 }
 
 #[test]
-fn bash_takes_the_completions() {
+fn bash_completions_parse_and_complete_a_subcommand() {
     let answer = plimsoll(&["completions", "bash"]);
     assert_eq!((answer.code, answer.err.as_str()), (0, ""));
     for word in ["policy", "impact", "--threshold", "completions"] {
         assert!(answer.out.contains(word), "{word}");
     }
     let Some(output) = run("bash", &["-n"], &answer.out) else {
-        return left_out("bash_takes_the_completions", "no bash");
+        return left_out("bash_completions_parse_and_complete_a_subcommand", "no bash");
     };
     assert!(output.status.success() && output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
     // Pressing the tab key after `plimsoll policy im`.
@@ -143,7 +143,7 @@ fn renders(name: &str, page: &str) {
 }
 
 #[test]
-fn a_page_that_nobody_has_is_named() {
+fn man_rejects_unknown_commands_and_invalid_dir() {
     let answer = plimsoll(&["man", "policy", "impacts"]);
     assert_eq!(answer.code, 2);
     assert!(

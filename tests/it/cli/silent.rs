@@ -45,7 +45,7 @@ fn release(chart: &str, values: &str) -> String {
 }
 
 #[test]
-fn only_ruleset_0_3_fails_for_a_helmfile_release() {
+fn helmfile_release_fails_a_run_only_from_ruleset_0_3() {
     let helmfile = "releases:\n  - name: queue\n    chart: example/redis\n    values: [queue-values.yaml]\n";
     let repository = Repository::new(&[NAMESPACE, ("helmfile.yaml", helmfile), ("queue-values.yaml", VALUES)]);
     names(&repository, &[("helmfile.yaml:2", "`helmfile -f helmfile.yaml -l name=queue template | plimsoll check -`")]);
@@ -67,7 +67,7 @@ fn only_ruleset_0_3_fails_for_a_helmfile_release() {
 }
 
 #[test]
-fn a_helmfile_may_be_a_template_with_parts() {
+fn releases_in_templated_and_nested_helmfiles_are_reported() {
     let main = "\
 environments:
   staging: {}
@@ -162,13 +162,13 @@ resource "aws_elasticache_cluster" "redis" {
 }
 
 #[test]
-fn values_of_redis_are_named_even_if_their_release_hides_its_chart() {
+fn redis_values_file_is_reported_if_the_terraform_chart_is_unknown() {
     let main = "resource \"helm_release\" \"this\" {\n  chart = each.key\n  values = [file(\"queue.yaml\")]\n}\n";
     names(&Repository::new(&[("main.tf", main), ("queue.yaml", VALUES)]), &[("queue.yaml:1", "may run Redis")]);
 }
 
 #[test]
-fn the_command_for_a_terraform_release_judges_it() {
+fn suggested_command_checks_a_terraform_release() {
     let main = "resource \"helm_release\" \"a\" {\n  name = \"a\"\n  chart = \"${path.module}/../shop\"\n  \
                 values = [file(\"my values.yaml\")]\n}\n";
     let template = REDIS.replace("192mb", "{{ .Values.max | default \"1mb\" }}");
@@ -184,7 +184,7 @@ fn the_command_for_a_terraform_release_judges_it() {
 }
 
 #[test]
-fn a_lone_values_file_is_named_but_a_clients_settings_are_not() {
+fn standalone_redis_values_file_is_reported_but_client_config_is_not() {
     for (file, text, is_named) in [
         ("deploy/queue.yaml", VALUES, true),
         ("helm/redis/values.yaml", "auth: {enabled: false}\n", true),
@@ -207,7 +207,7 @@ fn a_lone_values_file_is_named_but_a_clients_settings_are_not() {
 }
 
 #[test]
-fn a_chart_whose_redis_is_off_names_what_turns_it_on() {
+fn chart_with_redis_disabled_reports_the_value_that_enables_it() {
     let template = format!("{{{{ if .Values.redis.enabled }}}}\n{REDIS}{{{{ end }}}}\n");
     let files = [
         CHART,
@@ -266,7 +266,7 @@ fn a_release_is_named_if_its_chart_bundles_redis() {
 }
 
 #[test]
-fn unrelated_lines_are_counted_and_no_redis_is_cut() {
+fn unrelated_notices_are_summarized_and_redis_notices_are_all_shown() {
     let Some(repository) = Repository::with_tools("silent::noise", &[]) else { return };
     let overlay = |name: &str, rest: &str| {
         format!("helmCharts: [{{name: {name}, repo: 'https://charts.example', version: 1.0.0{rest}}}]\n")
@@ -292,7 +292,7 @@ fn unrelated_lines_are_counted_and_no_redis_is_cut() {
 }
 
 #[test]
-fn a_library_does_not_make_a_chart_mention_redis() {
+fn library_chart_does_not_count_as_a_mention_of_redis() {
     let repository = Repository::new(&[
         NAMESPACE,
         (
@@ -308,7 +308,7 @@ fn a_library_does_not_make_a_chart_mention_redis() {
 }
 
 #[test]
-fn lone_values_get_the_command_with_the_one_chart_at_hand_that_fits() {
+fn standalone_values_file_is_paired_with_the_only_matching_chart() {
     let Some(repository) = Repository::with_tools("silent::lone", &[("redis-values.yaml", "auth: {}\n")]) else {
         return;
     };

@@ -21,7 +21,7 @@ fn size(options: &str) -> Answer {
 }
 
 #[test]
-fn the_sum_is_shown_and_the_limit_holds_it() {
+fn size_reports_the_memory_breakdown_and_a_limit_that_covers_it() {
     let sizes = size("--data 800Mi --writes 2000 --topology sentinel -o json").json();
     // 2,000 writes/s of 10 KiB for 20.97 s touch 0.4096 of the data, and copy 0.4096 / 1.4096 of it.
     let fork = 1000 * MIB * 4096 / 14096;
@@ -56,7 +56,7 @@ fn resized(release: &str, fragment: &Value) -> String {
 }
 
 #[test]
-fn the_sizes_pass_the_profile_with_nothing_to_say_of_them() {
+fn recommended_sizes_pass_check_without_sizing_findings() {
     for (release, profile, shape) in [
         ("queue", "production", "--persistence both"),
         ("sentinel", "production", "--persistence both --topology sentinel"),
@@ -84,7 +84,7 @@ fn the_sizes_pass_the_profile_with_nothing_to_say_of_them() {
 }
 
 #[test]
-fn wrong_numbers_say_what_to_do() {
+fn invalid_options_exit_2_with_a_hint() {
     for (options, says) in [
         ("--writes 5", "--data"),
         ("--data 4", "with its unit"),
@@ -159,7 +159,7 @@ fn check_guides_share(args: &[&str], spec: &str, format: &str) -> Answer {
 }
 
 #[test]
-fn the_page_and_the_rule_agree_on_the_guides_share() {
+fn html_and_fork_headroom_rule_agree_on_768mb_in_1gi() {
     let replica = ["--replicaof", "master", "6379"];
     let page = check_guides_share(&replica, "", "html").out;
     assert!(!page.contains("is killed") && !page.contains("nothing found"), "{page}");
@@ -170,7 +170,7 @@ fn the_page_and_the_rule_agree_on_the_guides_share() {
 }
 
 #[test]
-fn the_policys_write_rate_counts_for_the_page_and_the_rule() {
+fn policy_write_rate_applies_to_html_and_the_fork_headroom_rule() {
     let busy = "maxmemory: {writesPerSecond: 5000}";
     let report = check_guides_share(&[], busy, "json").json();
     assert_eq!(report["findings"][0]["severity"], "high");

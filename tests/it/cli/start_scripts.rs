@@ -139,14 +139,14 @@ fn asking_for_master(conf: &'static str, options: &[&str]) -> Release {
 }
 
 #[test]
-fn long_patterns_over_the_answers_of_sentinel_fit_the_budget() {
+fn long_regexes_on_sentinel_replies_fit_the_analysis_budget() {
     let release = asking_for_master(CONF, &[]);
     release.has_maxmemory(Some("an address is one word"));
     assert_eq!(release.model()["persistence"], "rdb");
 }
 
 #[test]
-fn a_script_that_fits_only_without_its_patterns_is_not_denied_and_keeps_its_option() {
+fn approximated_script_only_warns_and_is_fixed_through_args() {
     for (size, rule) in [("4gb", "maxmemory-above-ratio"), ("512Mi", "config-not-accepted")] {
         assert_eq!(asking_for_master("", &["--maxmemory", size]).finding(rule)["action"], "warn");
     }
@@ -179,7 +179,7 @@ fn a_real_shell_copies_the_file_into_an_empty_volume() {
 }
 
 #[test]
-fn a_fatal_line_that_is_copied_once_is_denied_only_where_no_volume_is_kept() {
+fn invalid_config_copied_once_is_denied_only_on_an_empty_dir() {
     for (conf, program) in
         [("maxmemory 512Mi\n", "redis-server"), ("sentinel monitor m a.b 6379 2\n", "redis-sentinel")]
     {
@@ -193,7 +193,7 @@ fn a_fatal_line_that_is_copied_once_is_denied_only_where_no_volume_is_kept() {
 }
 
 #[test]
-fn a_file_that_something_else_may_have_put_on_the_volume_stays_unknown() {
+fn config_from_an_unknown_writer_on_the_volume_stays_unknown() {
     Release::starting(START).hides_maxmemory();
     Release::starting(&format!("echo 'port 6379' >>/data/redis.conf; {START}")).hides_maxmemory();
     let extra = "[ -f /data/more.conf ] && cat /data/more.conf >>/data/redis.conf";
@@ -218,7 +218,7 @@ fn a_restore_leaves_the_configuration_known() {
 }
 
 #[test]
-fn an_eval_of_a_client_with_an_unknown_host_hides_nothing() {
+fn eval_of_redis_cli_with_hostname_leaves_maxmemory_known() {
     let start = "exec redis-server /given/redis.conf";
     Release::starting(&format!("C=\"redis-cli -h $(hostname) ping\"; eval $C; {start}")).has_maxmemory(None);
     let unknown = Release::starting(&format!("eval redis-cli -h \"$(cat /data/host)\" ping; {start}"));
@@ -226,7 +226,7 @@ fn an_eval_of_a_client_with_an_unknown_host_hides_nothing() {
 }
 
 #[test]
-fn a_sidecars_script_does_not_spend_the_servers_budget() {
+fn sidecar_script_does_not_use_up_the_server_analysis_budget() {
     let long = format!("f() {{ {} }}; {}", "true; ".repeat(60), "f; ".repeat(60));
     let start = "exec redis-server /given/redis.conf";
     for (script, assumption) in [
@@ -255,8 +255,8 @@ fn an_unknown_configuration_names_the_rules_that_could_not_run() {
 
 #[test]
 #[ignore = "long: renders the public charts a thousand times"]
-fn no_boolean_value_of_a_known_chart_hides_a_fact() {
-    const TEST: &str = "cli::no_boolean_value_of_a_known_chart_hides_a_fact";
+fn no_boolean_value_of_a_known_chart_makes_a_fact_unknown() {
+    const TEST: &str = "cli::no_boolean_value_of_a_known_chart_makes_a_fact_unknown";
     let Some(charts) = std::env::var_os("PLIMSOLL_CHARTS") else {
         return left_out(TEST, "PLIMSOLL_CHARTS names no folder of unpacked charts");
     };

@@ -10,7 +10,7 @@ use crate::support::command::conforms;
 use crate::support::policy::only;
 
 #[test]
-fn an_annotation_suppresses_what_it_names() {
+fn ignore_annotation_suppresses_listed_rules_and_reports_unused_ones() {
     let mut object = good("a").build();
     object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "probe-delay-short, governing-service-missing"});
     let answer = check(&[object.clone()], &["-o", "json"]);
@@ -60,7 +60,7 @@ spec:
 ";
 
 #[test]
-fn exceptions_suppress_and_are_told_of_when_they_are_over_or_idle() {
+fn exceptions_suppress_findings_and_are_reported_if_expired_or_unused() {
     let folder = tempfile::tempdir().unwrap();
     let policy = folder.path().join("policy.yaml");
     let honouring = only("baseline", &RULES, "priority: 1\nexceptions: {namespaces: [platform], maxDays: 90}");

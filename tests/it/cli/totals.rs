@@ -72,7 +72,7 @@ fn the_text_the_saved_report_and_the_page_have_the_same_totals() {
 }
 
 #[test]
-fn a_teams_list_shows_a_missing_limit_once_and_marks_what_is_refused() {
+fn team_report_groups_a_missing_limit_and_marks_denials() {
     let objects = [without_limit("cart-master"), without_limit("cart-replicas"), other_limit_range()];
     for command in [CHECK, AUDIT] {
         let list = report(&run(command, &objects, &["-o", "json"]), &["-l", "team=cart-replicas"]);
@@ -86,7 +86,7 @@ fn a_teams_list_shows_a_missing_limit_once_and_marks_what_is_refused() {
 }
 
 #[test]
-fn the_details_of_a_fleet_deny_what_the_forecast_refuses() {
+fn audit_details_and_forecast_agree_on_denying_rules() {
     let mut objects: Vec<Value> =
         (0..11).map(|number| statefulset(&format!("cart{number}")).namespace("shop").request("64Mi").build()).collect();
     objects.push(other_limit_range());

@@ -71,7 +71,7 @@ fn commands(triage: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn each_kind_of_death_is_joined_to_its_cause_and_its_command() {
+fn each_incident_kind_has_its_likely_cause_and_next_command() {
     let probe = json!({"tcpSocket": {"port": 6380}, "initialDelaySeconds": 30, "timeoutSeconds": 5});
     let probed = bounded("a").container("livenessProbe", probe);
     let hour = ["2026-03-10T11:00:00Z", NOON];
@@ -119,7 +119,7 @@ fn each_kind_of_death_is_joined_to_its_cause_and_its_command() {
 }
 
 #[test]
-fn an_old_kill_is_told_and_a_restart_of_the_node_is_not() {
+fn old_oom_kill_is_reported_but_node_reboot_and_eviction_are_not() {
     let long_ago = ["2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"];
     let old = [with_pod(&bounded("a"), restarted("OOMKilled", 137, long_ago)), with_pod(&bounded("b"), running())];
     let old = triage(&old.concat());
@@ -166,7 +166,7 @@ fn fleet(size: usize) -> Vec<Value> {
 }
 
 #[test]
-fn the_dying_server_is_on_the_first_screen_and_the_steps_end_the_text() {
+fn audit_text_starts_with_incidents_and_ends_with_next_steps() {
     for (size, more) in [(10, &[][..]), (11, &[]), (30, &["--all"])] {
         let out = audit(&fleet(size), more).out;
         let first: Vec<&str> = out.lines().take(4).collect();
@@ -181,7 +181,7 @@ fn the_dying_server_is_on_the_first_screen_and_the_steps_end_the_text() {
 }
 
 #[test]
-fn a_fleet_has_one_line_a_workload_in_the_order_of_its_page() {
+fn fleet_table_has_one_row_per_workload_in_the_html_order() {
     let out = audit(&fleet(30), &[]).out;
     let table: Vec<&str> = out.split("\n\n").find(|part| part.starts_with("RISK")).unwrap().lines().skip(1).collect();
     assert_eq!(table.len(), 30, "{out}");
@@ -207,7 +207,7 @@ fn a_fleet_has_one_line_a_workload_in_the_order_of_its_page() {
 }
 
 #[test]
-fn the_audit_of_a_fleet_says_how_to_look_up_a_rule() {
+fn fleet_audit_mentions_the_explain_command() {
     let out = audit(&fleet(11), &[]).out;
     assert!(out.contains("`plimsoll explain RULE` says"), "{out}");
 }
@@ -238,7 +238,7 @@ fn a_healthy_workload_adds_nothing_but_its_row_of_the_table() {
 }
 
 #[test]
-fn many_deaths_leave_a_step_for_each_other_risk() {
+fn next_steps_cover_other_risks_despite_many_incidents() {
     let mut objects = fleet(5);
     objects.push(statefulset("far").namespace("other").build());
     for number in 0..7 {
@@ -271,7 +271,7 @@ fn a_rule_or_a_name_narrows_the_audit() {
 }
 
 #[test]
-fn a_server_that_adopt_has_bounded_is_safe_until_it_restarts() {
+fn maxmemory_set_live_by_adopt_counts_until_the_pod_restarts() {
     for (time, is_bounded) in [("2026-03-10T13:00:00Z", true), ("2026-03-10T11:00:00Z", false)] {
         let bound = json!({"pod": "a-0", "container": "redis", "run": "1", "bytes": 768 << 20});
         let measured = json!({"v": 1, "time": time, "data": {"redis": 1 << 20}, "set": [bound]}).to_string();
@@ -285,13 +285,13 @@ fn a_server_that_adopt_has_bounded_is_safe_until_it_restarts() {
 }
 
 #[test]
-fn a_name_can_not_add_words_to_a_command() {
+fn names_are_shell_quoted_in_suggested_commands() {
     let triage = triage(&[statefulset("a; rm b\n").namespace("$(c)").build()]);
     assert_eq!(commands(&triage)[0], "plimsoll adopt 'sts/a; rm b ' -n '$(c)'");
 }
 
 #[test]
-fn the_page_calls_an_unknown_role_unknown() {
+fn html_shows_an_undetermined_role_as_unknown() {
     let ports = json!([{"name": "redis", "containerPort": 6379}]);
     let store = set("redis-store").image("registry.example.com/team/redis-store:5.1.0").container("ports", ports);
     let store = store.build().to_string();

@@ -44,7 +44,7 @@ fn scrubbed(text: &str) -> String {
 }
 
 #[test]
-fn tells_the_story_of_the_built_in_release() {
+fn built_in_demo_output_matches_the_snapshot() {
     let told = tries(&[], "");
     assert_eq!((told.code, told.errors.as_str()), (0, ""));
     assert!(told.text.lines().count() <= 120);
@@ -53,7 +53,7 @@ fn tells_the_story_of_the_built_in_release() {
 }
 
 #[test]
-fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
+fn make_try_runs_the_full_demo_under_the_newest_ruleset() {
     let makefile = std::fs::read_to_string(root().join("Makefile")).unwrap();
     let options = makefile.lines().find_map(|line| line.split_once("/plimsoll try")).unwrap().1;
     let text = tries(&options.split_whitespace().collect::<Vec<_>>(), "").text;
@@ -68,7 +68,7 @@ fn make_try_tells_the_whole_story_under_the_newest_ruleset() {
 }
 
 #[test]
-fn tries_the_users_manifests() {
+fn output_for_user_manifests_matches_the_snapshot() {
     let rules = ["memory-request-below-limit", "maxmemory-missing"];
     let policy = file_with_only("production", &rules);
     let told = tries(&["--policy", &policy, "tests/fixtures/releases/bitnami-standalone.yaml"], "");
@@ -78,7 +78,7 @@ fn tries_the_users_manifests() {
 
 /// Whatever the order in the files, ConfigMaps and Services come before what reads them.
 #[test]
-fn applies_in_the_order_of_helm() {
+fn objects_are_applied_in_helm_install_order() {
     let file = std::fs::read_to_string(root().join("tests/fixtures/releases/two-sentinels.yaml")).unwrap();
     let mut documents: Vec<&str> = file.split("\n---\n").collect();
     documents.reverse();
@@ -92,7 +92,7 @@ fn applies_in_the_order_of_helm() {
 }
 
 #[test]
-fn refuses_with_the_words_of_kubectl_and_still_ends_well() {
+fn denial_is_printed_like_kubectl_and_exits_0() {
     let told = tries(&["--profile", "production", "tests/fixtures/releases/two-sentinels.yaml"], "");
     assert_eq!(told.code, 0);
     let text = told.text.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -158,7 +158,7 @@ spec:
 }
 
 #[test]
-fn a_diagnostic_is_named_and_the_rest_goes_on() {
+fn invalid_file_is_reported_and_other_files_are_applied() {
     let folder = tempfile::tempdir().unwrap();
     let (bad, good) = (folder.path().join("a.yaml"), folder.path().join("b.yaml"));
     std::fs::write(&bad, "kind: ConfigMap\nmetadata: {name: [}\n").unwrap();
@@ -171,7 +171,7 @@ fn a_diagnostic_is_named_and_the_rest_goes_on() {
 }
 
 #[test]
-fn exit_codes_say_what_went_wrong() {
+fn unreadable_input_exits_3_and_invalid_options_exit_2() {
     let missing = PathBuf::from("tests/fixtures/no-such-file.yaml");
     let told = tries(&[missing.to_str().unwrap()], "");
     assert_eq!(told.code, 3, "{}", told.text);
@@ -234,7 +234,7 @@ fn full(kind: &str, namespace: &str) -> String {
 }
 
 #[test]
-fn labels_of_namespaces_decide_which_policy_holds() {
+fn namespace_labels_select_the_policy() {
     let policy = ["--policy", "tests/fixtures/impact/policy.yaml", "-"];
     let labelled = tries(&policy, &format!("{NAMESPACES}{}", full("StatefulSet", "shop")));
     assert!(labelled.text.contains("statefulset.apps/cart refused"), "{}", labelled.text);
@@ -243,7 +243,7 @@ fn labels_of_namespaces_decide_which_policy_holds() {
 }
 
 #[test]
-fn a_namespace_that_is_off_is_not_asked_about() {
+fn objects_in_a_namespace_with_mode_off_are_not_reviewed() {
     let told = tries(&["--profile", "production", "-"], &format!("{NAMESPACES}{}", full("StatefulSet", "quiet")));
     let line = "  statefulset.apps/cart not sent: namespace quiet is labelled plimsoll.dev/mode: off\n";
     assert!(told.text.contains(line), "{}", told.text);
@@ -251,7 +251,7 @@ fn a_namespace_that_is_off_is_not_asked_about() {
 }
 
 #[test]
-fn what_cannot_be_redis_is_not_sent_and_says_why() {
+fn non_redis_objects_are_skipped_with_the_match_condition() {
     let web = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web, namespace: shop}\ndata: {a: b}\n---\n";
     let told = tries(&["-"], &format!("{web}{}", full("StatefulSet", "shop")));
     let line = "  configmap/web not sent: the match condition may-be-redis does not hold\n";
@@ -267,7 +267,7 @@ fn what_cannot_be_redis_is_not_sent_and_says_why() {
 }
 
 #[test]
-fn a_condition_that_cannot_be_evaluated_is_told() {
+fn match_condition_evaluation_error_is_reported() {
     let broken = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: cart}\nspec: {template: {}}\n";
     let told = tries(&["-"], broken);
     let text = told.text.split_whitespace().collect::<Vec<_>>().join(" ");

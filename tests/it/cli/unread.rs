@@ -42,7 +42,7 @@ fn a_broken_redis_fails_the_run() {
 }
 
 #[test]
-fn no_format_is_green_for_a_redis_that_was_not_read() {
+fn unreadable_redis_manifest_is_a_failure_in_every_format() {
     let broken = cart().replace("  replicas", "\treplicas");
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("saved.json").to_str().unwrap().to_owned();
@@ -70,7 +70,7 @@ fn no_format_is_green_for_a_redis_that_was_not_read() {
 }
 
 #[test]
-fn a_slip_that_hides_a_redis_is_named() {
+fn typo_that_hides_a_redis_workload_is_reported_and_fails() {
     for (from, to, said) in [
         ("kind: StatefulSet", "kind: Statefulset", "apps/v1 has no kind `Statefulset`; did you mean `StatefulSet`?"),
         ("kind: StatefulSet", "kind: sts", "did you mean `kind: StatefulSet`"),

@@ -17,7 +17,7 @@ fn check(manifests: &str, rules: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn a_placeholder_is_unknown() {
+fn secret_manager_placeholders_give_only_unknown_facts() {
     let rules = ["config-not-accepted", "maxmemory-missing", "maxmemory-above-ratio"];
     let manifests = read("vault-plugin-placeholders");
     let mut variants = vec![manifests.clone()];
@@ -36,7 +36,7 @@ fn a_placeholder_is_unknown() {
 }
 
 #[test]
-fn a_probe_that_istio_has_rewritten_is_not_called_fixed() {
+fn probe_rewritten_by_istio_is_warned_of_but_not_fixed() {
     let findings = check(&read("istio-injected-probes"), &["probe-timeout-short"]);
     let [finding] = findings.as_slice() else { panic!("{findings:#?}") };
     assert_eq!((&finding["action"], &finding["fix"]["applicability"]), (&"warn".into(), &"display".into()));
@@ -44,7 +44,7 @@ fn a_probe_that_istio_has_rewritten_is_not_called_fixed() {
 }
 
 #[test]
-fn redis_8_on_a_new_claim_needs_a_group() {
+fn redis_8_on_a_new_claim_needs_fs_group() {
     let findings = check(&read("redis8-on-a-claim"), &["save-cannot-write"]);
     let [finding] = findings.as_slice() else { panic!("{findings:#?}") };
     assert_eq!(finding["severity"], "medium");

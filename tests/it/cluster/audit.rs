@@ -71,8 +71,8 @@ fn differences(cluster: &ControlPlane, release: &releases::Release, excused: &[&
 }
 
 #[test]
-fn an_audit_finds_what_check_finds_in_the_files() {
-    const TEST: &str = "an_audit_finds_what_check_finds_in_the_files";
+fn cluster_audit_matches_check_of_the_applied_files() {
+    const TEST: &str = "cluster_audit_matches_check_of_the_applied_files";
     let Some(cluster) = shared(TEST) else { return };
     let corpus = if is_test_all() { corpus_releases(TEST) } else { Vec::new() };
     let mut found: Vec<String> = own_releases().iter().filter_map(|it| differences(cluster, it, &[])).collect();
@@ -91,8 +91,8 @@ fn two_releases(cluster: &ControlPlane, name: &str) -> String {
 }
 
 #[test]
-fn it_says_what_enforcing_would_do() {
-    let Some(cluster) = shared("it_says_what_enforcing_would_do") else { return };
+fn audit_forecasts_rollout_patches_for_adopted_workloads() {
+    let Some(cluster) = shared("audit_forecasts_rollout_patches_for_adopted_workloads") else { return };
     let namespace = two_releases(cluster, "audit-enforced");
     let left = plimsoll(cluster, &["audit", "-n", &namespace, "-l", "app=mended"]).out;
     assert!(left.contains("fix (unsafe): raise the request") && !left.contains("patched by"), "{left}");
@@ -112,8 +112,8 @@ fn it_says_what_enforcing_would_do() {
 
 /// With the rights that `generate rbac` prints nothing is missing; with fewer the facts are unknown that hang on them.
 #[test]
-fn it_takes_the_rights_that_it_prints() {
-    let Some(cluster) = shared("it_takes_the_rights_that_it_prints") else { return };
+fn generated_rbac_suffices_and_fewer_rights_give_unknown_facts() {
+    let Some(cluster) = shared("generated_rbac_suffices_and_fewer_rights_give_unknown_facts") else { return };
     let namespace = two_releases(cluster, "audit-rights");
     let role = plimsoll(cluster, &["generate", "rbac"]).out;
     let audit = |more: &[&str]| judge(cluster, &[&["audit", "-n", &namespace], more].concat());
@@ -143,8 +143,8 @@ fn it_takes_the_rights_that_it_prints() {
 
 /// Saved lists hold what the cluster held.
 #[test]
-fn a_dump_is_judged_as_its_cluster() {
-    let Some(cluster) = shared("a_dump_is_judged_as_its_cluster") else { return };
+fn audit_of_a_dump_matches_audit_of_its_cluster() {
+    let Some(cluster) = shared("audit_of_a_dump_matches_audit_of_its_cluster") else { return };
     let namespace = two_releases(cluster, "audit-dumped");
     let live = findings(&judge(cluster, &["audit", "-n", &namespace]));
     let kinds = "sts,deploy,ds,rs,rc,po,cm,svc,pvc,pdb,limits,ns";
@@ -162,8 +162,8 @@ fn a_dump_is_judged_as_its_cluster() {
 
 /// `kubectl cluster-info dump` has no StatefulSets: their Pods speak for them.
 #[test]
-fn pods_speak_for_sets_that_were_not_saved() {
-    let Some(cluster) = with_controllers("pods_speak_for_sets_that_were_not_saved") else { return };
+fn pods_are_judged_if_the_dump_lacks_their_statefulsets() {
+    let Some(cluster) = with_controllers("pods_are_judged_if_the_dump_lacks_their_statefulsets") else { return };
     let namespace = two_releases(cluster, "audit-cluster-info");
     wait_until("the Pods", PATIENCE, || {
         let pods = cluster.kubectl(&["get", "pods", "-n", &namespace, "-o", "name"], "").stdout;
@@ -180,8 +180,8 @@ fn pods_speak_for_sets_that_were_not_saved() {
 
 /// Policies and exceptions of the cluster count as at admission.
 #[test]
-fn policies_of_the_cluster_count() {
-    let Some((cluster, _turn)) = policy_objects::cluster("policies_of_the_cluster_count") else { return };
+fn audit_applies_cluster_policies_and_exceptions() {
+    let Some((cluster, _turn)) = policy_objects::cluster("audit_applies_cluster_policies_and_exceptions") else { return };
     let namespace = two_releases(cluster, "audit-policies");
     let judged = || {
         let report = plimsoll(cluster, &["audit", "-n", &namespace, "-o", "json"]).json();
@@ -202,8 +202,8 @@ fn policies_of_the_cluster_count() {
 
 /// The context is wrong in everything, and each flag puts one thing right, as for kubectl.
 #[test]
-fn a_cluster_is_chosen_as_kubectl_chooses_it() {
-    let Some(cluster) = shared("a_cluster_is_chosen_as_kubectl_chooses_it") else { return };
+fn cluster_user_and_server_flags_behave_as_in_kubectl() {
+    let Some(cluster) = shared("cluster_user_and_server_flags_behave_as_in_kubectl") else { return };
     let namespace = two_releases(cluster, "audit-chosen");
     let mut config: Value = serde_json::from_str(&fs::read_to_string(cluster.kubeconfig()).unwrap()).unwrap();
     let server = config["clusters"][0]["cluster"]["server"].as_str().unwrap().to_owned();

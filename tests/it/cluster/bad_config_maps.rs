@@ -40,7 +40,7 @@ pub(super) fn assert_answer(ran: &Ran, is_admitted: bool, texts: &[&str]) {
 }
 
 #[test]
-fn a_line_that_a_restart_would_not_survive_is_refused() {
+fn fatal_directive_is_denied_and_bad_maxmemory_warns_on_apply() {
     let Some(webhook) = resilient("workload") else { return };
     let namespace = install(webhook, "bad-lines", Tool::ClientSide, &release("maxmemory 900mb"));
     let edit = |tool, lines| send(webhook.cluster, tool, &namespace, &release(lines)[..1]);
@@ -60,7 +60,7 @@ fn a_line_that_a_restart_would_not_survive_is_refused() {
 }
 
 #[test]
-fn an_edit_after_which_the_server_would_start_unbounded_or_not_at_all_is_refused() {
+fn patch_that_leaves_the_server_unbounded_or_unstartable_is_denied() {
     let Some(webhook) = resilient("workload") else { return };
     let namespace = install(webhook, "bad-edits", Tool::ClientSide, &release("maxmemory 900mb"));
     let edit = |lines| patch(webhook, &namespace, &release(lines)[0]["data"]);
@@ -124,7 +124,7 @@ fn a_release_raises_the_limit_and_maxmemory_in_one_run() {
 }
 
 #[test]
-fn a_denial_says_that_a_checksum_restarts_the_pods_anyway() {
+fn denial_warns_that_a_checksum_annotation_restarts_the_pods() {
     let Some(webhook) = resilient("workload") else { return };
     let mut objects = release("maxmemory 900mb");
     objects[2]["spec"]["template"]["metadata"]["annotations"] = json!({"checksum/config": "one"});
@@ -143,7 +143,7 @@ fn an_empty_annotations_key_beside_a_plan_is_warned_of() {
 }
 
 #[test]
-fn a_mark_that_is_copied_from_another_namespace_passes_for_no_mutation() {
+fn mark_copied_from_another_namespace_is_not_proof_of_mutation() {
     let Some(cluster) = super::webhook::with_controllers("a copied mark") else { return };
     let webhook = Webhook::start(cluster, "copied-mark", &["--profile=baseline"]);
     let [first, second] = ["mark-from", "mark-to"].map(|name| webhook.namespace(name));

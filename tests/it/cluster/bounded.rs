@@ -33,7 +33,7 @@ fn find_maxmemory(workload: &Value) -> Option<&str> {
 }
 
 #[test]
-fn a_workload_before_its_config_map_is_bounded_by_the_second_apply() {
+fn workload_before_its_config_map_is_denied_then_gets_maxmemory_on_reapply() {
     let Some(webhook) = bounded() else { return };
     for name in ["workload-first", "workload-first-zero"] {
         let namespace = webhook.namespace(name);
@@ -45,7 +45,7 @@ fn a_workload_before_its_config_map_is_bounded_by_the_second_apply() {
 }
 
 #[test]
-fn a_fitting_maxmemory_in_a_later_config_map_stays_the_users() {
+fn valid_maxmemory_in_a_later_config_map_is_not_overridden() {
     let Some(webhook) = bounded() else { return };
     let namespace = webhook.namespace("own-maxmemory-later");
     let mut objects = read("before");
@@ -83,7 +83,7 @@ fn one_apply_doubles_the_limit_and_maxmemory() {
 }
 
 #[test]
-fn a_release_that_takes_the_password_out_of_its_config_map_is_refused() {
+fn rollout_after_removing_the_password_from_the_config_map_is_denied() {
     let Some(webhook) = resilient("workload") else { return };
     let namespace = webhook.namespace("password-removed");
     let apply = |name| send(webhook.cluster, Tool::ClientSide, &namespace, &read(name));
@@ -95,7 +95,7 @@ fn a_release_that_takes_the_password_out_of_its_config_map_is_refused() {
 }
 
 #[test]
-fn the_default_memory_is_for_new_servers_and_stays_with_them() {
+fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     let Some(cluster) = with_controllers("the default memory") else { return };
     let mut webhook = Webhook::start(cluster, "default-memory", &[SETTINGS[0], SETTINGS[1], "--default-memory=512Mi"]);
     let namespace = webhook.namespace("default-memory");
@@ -123,7 +123,7 @@ fn the_default_memory_is_for_new_servers_and_stays_with_them() {
 }
 
 #[test]
-fn a_limit_range_and_existing_data_come_before_the_default_memory() {
+fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
     let Some(cluster) = with_controllers("the default memory") else { return };
     let webhook = Webhook::start(cluster, "default-later", &[SETTINGS[0], SETTINGS[1], "--default-memory=512Mi"]);
     let namespace = webhook.namespace("default-limit-range");

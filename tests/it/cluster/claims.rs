@@ -51,8 +51,8 @@ fn grow(cluster: &ControlPlane, namespace: &str, name: &str, storage: &str) -> R
 }
 
 #[test]
-fn a_claim_too_small_for_the_redis_that_mounts_it_is_told_and_made() {
-    let Some(webhook) = production("a_claim_too_small_for_the_redis_that_mounts_it_is_told_and_made") else { return };
+fn undersized_pvc_mounted_by_redis_is_created_with_a_warning() {
+    let Some(webhook) = production("undersized_pvc_mounted_by_redis_is_created_with_a_warning") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("small-claim");
     let told = cluster.apply(&namespace, &deployment("redis-ledger").to_string()).stderr;
@@ -71,8 +71,8 @@ fn a_claim_too_small_for_the_redis_that_mounts_it_is_told_and_made() {
 }
 
 #[test]
-fn a_claim_that_grows_hears_nothing_of_what_was_worse() {
-    let Some(webhook) = production("a_claim_that_grows_hears_nothing_of_what_was_worse") else { return };
+fn expanding_an_undersized_pvc_gives_no_warning() {
+    let Some(webhook) = production("expanding_an_undersized_pvc_gives_no_warning") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("growing-claim");
     let class = json!({
@@ -104,8 +104,8 @@ fn a_claim_that_grows_hears_nothing_of_what_was_worse() {
 
 /// Asked, and stopped by nothing, whatever the policy says: else the set would never get its Pod.
 #[test]
-fn the_claims_that_a_set_makes_are_never_denied() {
-    let Some(webhook) = production("the_claims_that_a_set_makes_are_never_denied") else { return };
+fn pvcs_created_by_a_statefulset_are_never_denied() {
+    let Some(webhook) = production("pvcs_created_by_a_statefulset_are_never_denied") else { return };
     let cluster = webhook.cluster;
     let namespace = cluster.namespace("sets-claims");
     let service = Release::new("ledger").service();
@@ -147,8 +147,8 @@ fn the_claims_that_a_set_makes_are_never_denied() {
 }
 
 #[test]
-fn claims_of_others_never_reach_us() {
-    let Some(cluster) = with_controllers("claims_of_others_never_reach_us") else { return };
+fn unrelated_pvcs_are_not_sent_to_the_webhook() {
+    let Some(cluster) = with_controllers("unrelated_pvcs_are_not_sent_to_the_webhook") else { return };
     let webhook = Webhook::start(cluster, "claims", &["--profile", "production"]);
     let namespace = webhook.namespace("other-claims");
     let asked = || webhook.reviews(&[r#"kind="PersistentVolumeClaim""#]);

@@ -22,8 +22,8 @@ fn stranger(containers: usize, (args, word, length): (usize, &str, usize), varia
 }
 
 #[test]
-fn no_stranger_is_refused_for_the_cost_of_a_condition() {
-    let Some(cluster) = with_controllers("no_stranger_is_refused_for_the_cost_of_a_condition") else { return };
+fn match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads() {
+    let Some(cluster) = with_controllers("match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads") else { return };
     let mut webhook = Webhook::start(cluster, "cost", &["--profile", "baseline"]);
     let namespace = webhook.namespace("cost");
     let create = |object: &str| {

@@ -90,8 +90,8 @@ fn secret(bytes: usize) -> Value {
 }
 
 #[test]
-fn no_review_is_lost_where_a_connection_ends_for_its_age() {
-    let Some(cluster) = shared("no_review_is_lost_where_a_connection_ends_for_its_age") else { return };
+fn max_connection_age_loses_no_review() {
+    let Some(cluster) = shared("max_connection_age_loses_no_review") else { return };
     let reviews = count_reviews();
     let limits = Limits { max_connection_age: Duration::from_millis(3), ..Limits::default() };
     let lost = Hook::start(cluster, "short-connections", limits).create(&vec![secret(0); reviews]);
@@ -99,8 +99,8 @@ fn no_review_is_lost_where_a_connection_ends_for_its_age() {
 }
 
 #[test]
-fn no_review_is_lost_behind_one_that_was_refused() {
-    let Some(cluster) = shared("no_review_is_lost_behind_one_that_was_refused") else { return };
+fn review_after_an_oversized_request_is_not_lost() {
+    let Some(cluster) = shared("review_after_an_oversized_request_is_not_lost") else { return };
     let reviews = count_reviews();
     let hook = Hook::start(cluster, "refused-bodies", Limits { max_body_bytes: 40_000, ..Limits::default() });
     let objects: Vec<Value> = [secret(30_000), secret(0)].into_iter().cycle().take(reviews).collect();

@@ -98,8 +98,8 @@ pub(super) fn versions(reports: &BTreeMap<String, Value>) -> BTreeMap<&str, &Val
 }
 
 #[test]
-fn a_report_follows_what_is_wrong() {
-    let Some((cluster, _turn)) = cluster("a_report_follows_what_is_wrong") else { return };
+fn report_tracks_workload_and_config_map_changes() {
+    let Some((cluster, _turn)) = cluster("report_tracks_workload_and_config_map_changes") else { return };
     install(cluster, "reports/policyreports.yaml");
     let namespace = cluster.namespace("follows");
     let policy = file_with_only("baseline", &[REQUEST, ABOVE, REFUSED]);
@@ -135,8 +135,8 @@ fn a_report_follows_what_is_wrong() {
 }
 
 #[test]
-fn a_report_follows_the_namespaces_that_the_webhook_excludes() {
-    let Some((cluster, _turn)) = cluster("a_report_follows_the_namespaces_that_the_webhook_excludes") else { return };
+fn report_action_follows_the_webhook_namespace_selector() {
+    let Some((cluster, _turn)) = cluster("report_action_follows_the_webhook_namespace_selector") else { return };
     install(cluster, "reports/policyreports.yaml");
     let namespace = cluster.namespace("excluded");
     cluster.apply(&namespace, &Release::new("cart").manifest());
@@ -168,8 +168,8 @@ fn a_report_follows_the_namespaces_that_the_webhook_excludes() {
 }
 
 #[test]
-fn a_restart_writes_nothing_and_a_workload_takes_its_report_along() {
-    const TEST: &str = "a_restart_writes_nothing_and_a_workload_takes_its_report_along";
+fn reports_are_unchanged_by_a_restart_and_deleted_with_their_workload() {
+    const TEST: &str = "reports_are_unchanged_by_a_restart_and_deleted_with_their_workload";
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     install(cluster, "reports/policyreports.yaml");
     let namespace = cluster.namespace("restarts");
@@ -217,8 +217,8 @@ pub(super) fn events(cluster: &ControlPlane, namespace: &str) -> Vec<String> {
 
 /// `kubectl describe` shows it. Neither a restart nor a report that moves is news.
 #[test]
-fn what_is_new_and_severe_is_an_event_once() {
-    let Some((cluster, _turn)) = cluster("what_is_new_and_severe_is_an_event_once") else { return };
+fn new_severe_finding_emits_exactly_one_event() {
+    let Some((cluster, _turn)) = cluster("new_severe_finding_emits_exactly_one_event") else { return };
     install(cluster, "reports/policyreports.yaml");
     let namespace = cluster.namespace("events");
     let policy = file_with_only("baseline", &[REQUEST, REFUSED]);
@@ -244,8 +244,8 @@ fn what_is_new_and_severe_is_an_event_once() {
 }
 
 #[test]
-fn reports_come_with_their_definition_and_move_to_the_better_one() {
-    let Some((cluster, _turn)) = cluster("reports_come_with_their_definition_and_move_to_the_better_one") else {
+fn reports_start_once_their_crd_exists_and_migrate_to_openreports() {
+    let Some((cluster, _turn)) = cluster("reports_start_once_their_crd_exists_and_migrate_to_openreports") else {
         return;
     };
     let namespace = cluster.namespace("definitions");
@@ -263,8 +263,8 @@ fn reports_come_with_their_definition_and_move_to_the_better_one() {
 }
 
 #[test]
-fn what_an_exception_let_through_is_reported_once_it_ends() {
-    let Some((cluster, _turn)) = cluster("what_an_exception_let_through_is_reported_once_it_ends") else { return };
+fn excepted_finding_is_reported_after_the_exception_expires() {
+    let Some((cluster, _turn)) = cluster("excepted_finding_is_reported_after_the_exception_expires") else { return };
     install(cluster, "reports/openreports.yaml");
     install(cluster, "crds");
     let namespace = cluster.namespace("exceptions");
@@ -314,8 +314,8 @@ fn an_api_server_that_restarts_loses_no_report() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn of_two_replicas_one_writes_until_the_other_takes_over() {
-    let Some((cluster, _turn)) = cluster("of_two_replicas_one_writes_until_the_other_takes_over") else { return };
+fn only_the_leader_writes_reports_and_the_follower_takes_over() {
+    let Some((cluster, _turn)) = cluster("only_the_leader_writes_reports_and_the_follower_takes_over") else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("replicas");
     let command = audit_command(cluster, &["--policy", &file_with_only("baseline", &[REQUEST])]);
@@ -360,8 +360,8 @@ fn run_section(cluster: &ControlPlane, title: &str) {
 
 /// With the shipped role and arguments, and then away again.
 #[test]
-fn the_shipped_audit_reports_all_that_an_audit_finds_and_leaves_nothing_behind() {
-    const TEST: &str = "the_shipped_audit_reports_all_that_an_audit_finds_and_leaves_nothing_behind";
+fn shipped_audit_deployment_reports_all_findings_and_uninstalls_cleanly() {
+    const TEST: &str = "shipped_audit_deployment_reports_all_findings_and_uninstalls_cleanly";
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     run_section(cluster, "In the cluster");
     let namespace = cluster.namespace("shipped");

@@ -16,7 +16,7 @@ use crate::support::policy::file_with_only;
 use crate::support::redis::Redis;
 use crate::support::statefulset::statefulset;
 
-const TEST: &str = "live_findings_reach_reports_events_and_metrics_and_hold_still";
+const TEST: &str = "live_findings_reach_reports_events_and_metrics_without_rewrites";
 const DIFFERS: &str = "live-maxmemory-differs";
 
 fn wait_for_rounds(audit: &Server, more: usize) {
@@ -26,7 +26,7 @@ fn wait_for_rounds(audit: &Server, more: usize) {
 }
 
 #[test]
-fn live_findings_reach_reports_events_and_metrics_and_hold_still() {
+fn live_findings_reach_reports_events_and_metrics_without_rewrites() {
     let Some((_, program)) = installed() else { return left_out(TEST, "no redis-server is installed") };
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     install(cluster, "reports/openreports.yaml");
@@ -80,7 +80,7 @@ fn live_findings_reach_reports_events_and_metrics_and_hold_still() {
 }
 
 #[test]
-fn a_watch_refuses_live_options_that_it_cannot_use() {
+fn audit_watch_rejects_invalid_live_options() {
     for (arguments, words) in [
         (&["--watch", "--live-address", "127.0.0.1:1"][..], "NAMESPACE/NAME=HOST:PORT"),
         (&["--watch", "--live", "--live-interval", "0"], "at least 1s"),
@@ -92,14 +92,14 @@ fn a_watch_refuses_live_options_that_it_cannot_use() {
 }
 
 #[test]
-fn the_roles_of_a_watch_reach_pods_only_with_live() {
+fn watch_rbac_grants_port_forward_only_with_live() {
     let roles = |more: &[&str]| plimsoll(&[&["generate", "rbac", "--watch"], more].concat()).out;
     assert!(roles(&["--live"]).contains("pods/portforward") && roles(&["--live"]).contains("leases"));
     assert!(!roles(&[]).contains("pods/portforward"));
 }
 
 #[test]
-fn a_verdict_reaches_events_and_metrics_and_ends_with_its_namespace() {
+fn live_verdict_reaches_events_and_metrics_until_its_namespace_is_deleted() {
     let Some((_, program)) = installed() else { return left_out(TEST, "no redis-server is installed") };
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     install(cluster, "reports/openreports.yaml");

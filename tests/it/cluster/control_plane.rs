@@ -3,16 +3,16 @@
 use crate::support::control_plane::{CHART, shared, shared_with_helm};
 
 #[test]
-fn serves_the_version_that_the_facts_were_read_from() {
-    let Some(cluster) = shared("serves_the_version_that_the_facts_were_read_from") else { return };
+fn api_server_reports_major_version_1() {
+    let Some(cluster) = shared("api_server_reports_major_version_1") else { return };
     let version = cluster.kubectl(&["version", "-o", "json"], "").done();
     let version: serde_json::Value = serde_json::from_str(&version).unwrap();
     assert_eq!(version["serverVersion"]["major"], "1");
 }
 
 #[test]
-fn stores_what_was_applied() {
-    let Some(cluster) = shared("stores_what_was_applied") else { return };
+fn api_server_stores_an_applied_config_map() {
+    let Some(cluster) = shared("api_server_stores_an_applied_config_map") else { return };
     let namespace = cluster.namespace("stores");
     cluster.apply(&namespace, "{apiVersion: v1, kind: ConfigMap, metadata: {name: one}, data: {key: value}}");
     assert_eq!(cluster.get("configmap", &namespace, "one")["data"]["key"], "value");

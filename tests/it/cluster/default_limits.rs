@@ -33,8 +33,8 @@ fn replace_pod(cluster: &ControlPlane, namespace: &str) -> Value {
 }
 
 #[test]
-fn a_pod_is_replaced_after_the_default_has_fallen() {
-    let Some(cluster) = with_controllers("a_pod_is_replaced_after_the_default_has_fallen") else { return };
+fn pod_is_recreated_after_the_limit_range_default_is_lowered() {
+    let Some(cluster) = with_controllers("pod_is_recreated_after_the_limit_range_default_is_lowered") else { return };
     for place in ["workload", "pods"] {
         let name = format!("fallen-{place}");
         let spec = format!("ruleset: '0.2'\nwriteTo: {place}");

@@ -16,8 +16,8 @@ fn shipped(file: &str) -> Vec<Value> {
 }
 
 #[test]
-fn the_shipped_server_is_admitted_and_its_arguments_are_taken() {
-    let Some(cluster) = with_controllers("the_shipped_server_is_admitted_and_its_arguments_are_taken") else { return };
+fn shipped_deployment_is_admitted_and_its_arguments_parse() {
+    let Some(cluster) = with_controllers("shipped_deployment_is_admitted_and_its_arguments_parse") else { return };
     let webhook = Webhook::start(cluster, "deploy", &["--profile", "baseline"]);
     let path = root().join("deploy/manifests/server.yaml");
     cluster.kubectl(&["apply", "-f", path.to_str().unwrap()], "").done();
@@ -40,7 +40,7 @@ fn the_shipped_server_is_admitted_and_its_arguments_are_taken() {
 }
 
 #[test]
-fn the_shipped_configurations_ask_for_little() {
+fn shipped_webhooks_have_expected_timeouts_failure_policies_and_operations() {
     for configuration in shipped("webhooks.yaml") {
         for hook in configuration["webhooks"].as_array().unwrap() {
             let name = hook["name"].as_str().unwrap();
@@ -97,8 +97,8 @@ fn the_service_account_may_read_no_secrets_and_changes_only_its_statuses() {
 }
 
 #[test]
-fn a_renewal_trusts_both_authorities() {
-    if with_controllers("a_renewal_trusts_both_authorities").is_none() {
+fn ca_bundle_after_script_renewal_verifies_old_and_new_certificates() {
+    if with_controllers("ca_bundle_after_script_renewal_verifies_old_and_new_certificates").is_none() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -32,8 +32,8 @@ fn mark(webhook: &Webhook, kind: &str, namespace: &str, name: &str) -> Value {
 }
 
 #[test]
-fn an_image_set_or_a_restart_on_the_live_object_keeps_ours() {
-    let Some(webhook) = baseline("an_image_set_or_a_restart_on_the_live_object_keeps_ours") else { return };
+fn set_image_and_rollout_restart_keep_owned_values() {
+    let Some(webhook) = baseline("set_image_and_rollout_restart_keep_owned_values") else { return };
     let namespace = webhook.namespace("live-edits");
     let release = Release::new("cart");
     apply(webhook, CLIENT_SIDE, &namespace, &[release.service(), release.set()]);
@@ -51,8 +51,8 @@ fn an_image_set_or_a_restart_on_the_live_object_keeps_ours() {
 }
 
 #[test]
-fn a_rollback_to_an_older_template_of_ours_is_still_ours() {
-    let Some(webhook) = baseline("a_rollback_to_an_older_template_of_ours_is_still_ours") else { return };
+fn values_restored_by_rollout_undo_stay_owned() {
+    let Some(webhook) = baseline("values_restored_by_rollout_undo_stay_owned") else { return };
     let namespace = webhook.namespace("undone");
     let release = Release::new("cart");
     let larger = Release { limit: "2Gi", ..release.clone() };
@@ -70,8 +70,8 @@ fn a_rollback_to_an_older_template_of_ours_is_still_ours() {
 }
 
 #[test]
-fn a_stored_object_created_elsewhere_is_not_patched_twice() {
-    let Some(webhook) = baseline("a_stored_object_created_elsewhere_is_not_patched_twice") else { return };
+fn workload_copied_to_another_namespace_is_not_patched_twice() {
+    let Some(webhook) = baseline("workload_copied_to_another_namespace_is_not_patched_twice") else { return };
     let (one, other) = (webhook.namespace("copied-from"), webhook.namespace("copied-to"));
     let release = Release::new("cart");
     apply(webhook, CLIENT_SIDE, &one, &[release.service(), release.set()]);
@@ -88,8 +88,8 @@ fn a_stored_object_created_elsewhere_is_not_patched_twice() {
 }
 
 #[test]
-fn words_that_the_user_adds_beside_ours_stay_the_users() {
-    let Some(webhook) = baseline("words_that_the_user_adds_beside_ours_stay_the_users") else { return };
+fn user_args_are_kept_and_user_maxmemory_replaces_the_owned_value() {
+    let Some(webhook) = baseline("user_args_are_kept_and_user_maxmemory_replaces_the_owned_value") else { return };
     for (way, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE)] {
         let namespace = webhook.namespace(&format!("words-{way}"));
         let mut bare = Release { args: json!([]), ..Release::new("cart") };
@@ -119,8 +119,8 @@ fn words_that_the_user_adds_beside_ours_stay_the_users() {
 }
 
 #[test]
-fn an_environment_variable_is_shared_with_the_user() {
-    let Some(webhook) = baseline("an_environment_variable_is_shared_with_the_user") else { return };
+fn flags_env_var_keeps_user_flags_beside_the_owned_maxmemory() {
+    let Some(webhook) = baseline("flags_env_var_keeps_user_flags_beside_the_owned_maxmemory") else { return };
     for (way, how) in first_or_all([("server", SERVER_SIDE), ("client", CLIENT_SIDE), ("replace", &["replace"])]) {
         let namespace = webhook.namespace(&format!("shared-env-{way}"));
         let mut objects = without_namespace(EXTRA_FLAGS);
@@ -148,8 +148,8 @@ fn an_environment_variable_is_shared_with_the_user() {
 }
 
 #[test]
-fn a_limit_of_ours_follows_the_request_that_it_came_from() {
-    let Some(webhook) = baseline("a_limit_of_ours_follows_the_request_that_it_came_from") else { return };
+fn owned_memory_limit_follows_the_request() {
+    let Some(webhook) = baseline("owned_memory_limit_follows_the_request") else { return };
     for (way, how) in first_or_all([("replace", &["replace"][..]), ("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
         let namespace = webhook.namespace(&format!("own-limit-{way}"));
         let mut objects = without_namespace(OFFICIAL_CONF);
@@ -175,8 +175,8 @@ fn a_limit_of_ours_follows_the_request_that_it_came_from() {
 
 /// Nothing can be derived while the configuration is not there; what comes later must not roll out.
 #[test]
-fn a_configuration_that_comes_after_its_workload_rolls_nothing_out() {
-    let Some(webhook) = baseline("a_configuration_that_comes_after_its_workload_rolls_nothing_out") else { return };
+fn config_map_created_after_its_workload_causes_no_rollout() {
+    let Some(webhook) = baseline("config_map_created_after_its_workload_causes_no_rollout") else { return };
     let namespace = webhook.namespace("late-configuration");
     let mut objects = without_namespace(OFFICIAL_CONF);
     objects.reverse();
@@ -191,8 +191,8 @@ fn a_configuration_that_comes_after_its_workload_rolls_nothing_out() {
 
 /// The overlay names the user's ConfigMap: it has to follow when that gets another name, or the Pods would never start.
 #[test]
-fn the_overlay_follows_the_users_volume() {
-    let Some(webhook) = baseline("the_overlay_follows_the_users_volume") else { return };
+fn overlay_follows_a_renamed_config_map_and_volume() {
+    let Some(webhook) = baseline("overlay_follows_a_renamed_config_map_and_volume") else { return };
     for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE), ("replace", &["replace"])]) {
         let namespace = webhook.namespace(&format!("renamed-{way}"));
         let mut objects = without_namespace(OVERLAID);
@@ -231,8 +231,8 @@ fn the_overlay_follows_the_users_volume() {
 
 /// A chart rolls out with a checksum of its configuration: the user's new maxmemory takes effect with it.
 #[test]
-fn a_checksum_in_the_template_makes_the_users_maxmemory_win_at_once() {
-    let Some(webhook) = baseline("a_checksum_in_the_template_makes_the_users_maxmemory_win_at_once") else { return };
+fn user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes() {
+    let Some(webhook) = baseline("user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes") else { return };
     let namespace = webhook.namespace("checksum");
     let mut objects = without_namespace(OVERLAID);
     objects[3]["spec"]["template"]["metadata"]["annotations"] = json!({"checksum/config": "1"});

@@ -39,7 +39,7 @@ fn count(events: &[String], start: &str) -> usize {
 }
 
 #[test]
-fn events_and_the_named_command_show_what_the_short_answer_leaves_out() {
+fn events_and_suggested_command_show_findings_omitted_from_the_warning() {
     let Some(webhook) = super::takeover_walk::resilient("workload") else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("events-of-all"));
     let args = json!(["--save", "", "--requirepass", "example"]);
@@ -55,8 +55,8 @@ fn events_and_the_named_command_show_what_the_short_answer_leaves_out() {
 }
 
 #[test]
-fn each_revision_of_a_service_account_gets_its_events_once() {
-    let Some(cluster) = with_controllers("each_revision_of_a_service_account_gets_its_events_once") else { return };
+fn events_are_emitted_once_per_revision_applied_by_a_service_account() {
+    let Some(cluster) = with_controllers("events_are_emitted_once_per_revision_applied_by_a_service_account") else { return };
     let mut webhook = Webhook::start(cluster, "events", &["--profile", "baseline"]);
     let namespace = webhook.namespace("events");
     let tight = Release { args: json!(["--maxmemory", "1gb"]), request: "1Gi", ..Release::new("tight") };

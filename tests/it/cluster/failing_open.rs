@@ -36,8 +36,8 @@ fn failover() -> Value {
 }
 
 #[test]
-fn only_the_comparison_of_argo_cd_is_never_refused() {
-    let Some(cluster) = with_controllers("only_the_comparison_of_argo_cd_is_never_refused") else { return };
+fn argo_cd_dry_run_is_never_denied_but_its_sync_can_be() {
+    let Some(cluster) = with_controllers("argo_cd_dry_run_is_never_denied_but_its_sync_can_be") else { return };
     install(cluster);
     install_definitions(cluster);
     let mut webhook = Webhook::start(cluster, "argo", &["--profile", "production"]);
@@ -137,8 +137,8 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
 }
 
 #[test]
-fn a_name_alone_is_judged_but_needs_no_answer() {
-    let Some(cluster) = with_controllers("a_name_alone_is_judged_but_needs_no_answer") else { return };
+fn workload_only_named_after_redis_is_validated_but_fails_open() {
+    let Some(cluster) = with_controllers("workload_only_named_after_redis_is_validated_but_fails_open") else { return };
     install(cluster);
     let mut webhook = Webhook::start(cluster, "names", &["--profile", "production"]);
     let namespace = webhook.namespace("names");

@@ -35,8 +35,8 @@ fn drift(cluster: &ControlPlane, namespace: &str, manager: &str, objects: &[Valu
 }
 
 #[test]
-fn a_server_side_dry_run_differs_in_nothing() {
-    let Some(cluster) = with_controllers("a_server_side_dry_run_differs_in_nothing") else { return };
+fn server_side_dry_run_shows_no_drift() {
+    let Some(cluster) = with_controllers("server_side_dry_run_shows_no_drift") else { return };
     let webhook = Webhook::start(cluster, "dry-run", &["--profile", "baseline"]);
     let plain = Release::new("cart");
     for manager in first_or_all(MANAGERS) {
@@ -63,8 +63,8 @@ fn taken_away(cluster: &ControlPlane, namespace: &str, objects: &[Value]) -> Vec
 }
 
 #[test]
-fn a_three_way_merge_shows_what_was_replaced() {
-    let Some(cluster) = with_controllers("a_three_way_merge_shows_what_was_replaced") else { return };
+fn three_way_merge_shows_drift_only_for_replaced_fields() {
+    let Some(cluster) = with_controllers("three_way_merge_shows_drift_only_for_replaced_fields") else { return };
     let webhook = Webhook::start(cluster, "three-way", &["--profile", "baseline"]);
     let namespace = webhook.namespace("three-way");
     let named = Release::new("named");
@@ -87,8 +87,8 @@ fn a_three_way_merge_shows_what_was_replaced() {
 
 /// Under the policy of docs/reference/gitops.md the manifest has to hold every value, and then a three-way merge shows nothing.
 #[test]
-fn where_nothing_is_replaced_a_three_way_merge_shows_nothing() {
-    let Some(cluster) = with_controllers("where_nothing_is_replaced_a_three_way_merge_shows_nothing") else { return };
+fn three_way_merge_shows_no_drift_under_the_documented_gitops_policy() {
+    let Some(cluster) = with_controllers("three_way_merge_shows_no_drift_under_the_documented_gitops_policy") else { return };
     let policy = cluster.folder().join("replaces-nothing.yaml");
     let page = include_str!("../../../docs/reference/gitops.md");
     let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();

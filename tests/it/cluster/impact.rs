@@ -28,8 +28,8 @@ fn denied<'a>(impact: &'a Value, name: &str, when: &str) -> &'a Value {
 }
 
 #[test]
-fn another_policy_is_held_against_what_runs() {
-    let Some((cluster, _turn)) = policy_objects::cluster("another_policy_is_held_against_what_runs") else { return };
+fn policy_impact_evaluates_a_new_policy_against_cluster_workloads() {
+    let Some((cluster, _turn)) = policy_objects::cluster("policy_impact_evaluates_a_new_policy_against_cluster_workloads") else { return };
     let namespace = two_releases(cluster, "impact-live");
     let strict = file_with_only("production", &[RULE]);
     let run = |more: &[&str]| {

@@ -30,8 +30,8 @@ fn create_dry(webhook: &Webhook, namespace: &str, object: &Value) -> String {
 }
 
 #[test]
-fn neighbours_find_their_workload_without_a_list() {
-    let Some(webhook) = production("neighbours_find_their_workload_without_a_list") else { return };
+fn config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call() {
+    let Some(webhook) = production("config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call") else { return };
     let objects = sentinels(|objects| {
         let claim = json!({"name": "data", "persistentVolumeClaim": {"claimName": "redis-data"}});
         let spec = &mut objects[2]["spec"]["template"]["spec"];
@@ -69,8 +69,8 @@ fn neighbours_find_their_workload_without_a_list() {
 }
 
 #[test]
-fn an_open_server_finds_its_load_balancer_without_a_list() {
-    let Some(cluster) = with_controllers("an_open_server_finds_its_load_balancer_without_a_list") else { return };
+fn workload_review_finds_its_load_balancer_without_a_list_call() {
+    let Some(cluster) = with_controllers("workload_review_finds_its_load_balancer_without_a_list_call") else { return };
     let webhook = Webhook::start(cluster, "indexed-services", &["--mode=enforce"]);
     let balancer = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": "public"},
@@ -85,8 +85,8 @@ fn an_open_server_finds_its_load_balancer_without_a_list() {
 }
 
 #[test]
-fn sentinels_that_the_index_misses_still_lift_a_denial() {
-    let Some(webhook) = production("sentinels_that_the_index_misses_still_lift_a_denial") else { return };
+fn sentinels_missing_from_the_index_are_listed_before_a_denial() {
+    let Some(webhook) = production("sentinels_missing_from_the_index_are_listed_before_a_denial") else { return };
     let script = "cp /conf/watch.conf /tmp/a.conf\nexec redis-server /tmp/a.conf --sentinel\n";
     let objects = sentinels(|objects| {
         objects[0]["data"]["watch.conf"] = objects[0]["data"]["sentinel.conf"].clone();

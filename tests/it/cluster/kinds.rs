@@ -35,8 +35,8 @@ fn try_apply(cluster: &ControlPlane, namespace: &str, object: &Value) -> Ran {
 }
 
 #[test]
-fn they_are_patched_and_denied_but_what_ran_before_stays() {
-    let Some(webhook) = webhook::production("they_are_patched_and_denied_but_what_ran_before_stays") else { return };
+fn new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned() {
+    let Some(webhook) = webhook::production("new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned") else { return };
     let cluster = webhook.cluster;
     install(cluster);
     let namespace = cluster.namespace("custom-workloads");
@@ -95,8 +95,8 @@ fn null_fields_and_a_missing_template_fail_no_match_condition() {
 }
 
 #[test]
-fn an_audit_judges_them_and_a_shrunk_pod() {
-    let Some(cluster) = shared("an_audit_judges_them_and_a_shrunk_pod") else { return };
+fn audit_reports_custom_workloads_and_a_pod_with_a_lowered_limit() {
+    let Some(cluster) = shared("audit_reports_custom_workloads_and_a_pod_with_a_lowered_limit") else { return };
     install(cluster);
     let namespace = cluster.namespace("custom-workloads-audit");
     for kind in KINDS {

@@ -178,8 +178,8 @@ fn plain_http_gets_no_credentials() {
 }
 
 #[test]
-fn files_are_merged_and_read_as_by_kubectl() {
-    let Some(machine) = Machine::new("files_are_merged_and_read_as_by_kubectl") else { return };
+fn kubeconfig_files_are_merged_and_invalid_ones_rejected() {
+    let Some(machine) = Machine::new("kubeconfig_files_are_merged_and_invalid_ones_rejected") else { return };
     let token_file = machine.write("token", &format!("{}\n", machine.token()));
     let config = machine.config(&json!({}), json!({"tokenFile": token_file}));
     let empty = machine.write("empty", "apiVersion: v1\nkind: Config\ncurrent-context: \"\"\nclusters: null\n");
@@ -217,8 +217,8 @@ fn a_plugin_runs_once_and_again_when_its_token_expires() {
 }
 
 #[test]
-fn a_failed_plugin_is_named_without_its_secrets() {
-    let Some(machine) = Machine::new("a_failed_plugin_is_named_without_its_secrets") else { return };
+fn credential_plugin_failure_is_reported_without_secrets() {
+    let Some(machine) = Machine::new("credential_plugin_failure_is_reported_without_secrets") else { return };
     for (script, said) in [
         ("echo hunter2; exit 3", "/bin/sh failed (exit status: 3)"),
         ("echo 'token: [hunter2'", "printed no ExecCredential"),
@@ -233,8 +233,8 @@ fn a_failed_plugin_is_named_without_its_secrets() {
 }
 
 #[test]
-fn a_client_certificate_that_openssl_makes_by_default_is_presented() {
-    const TEST: &str = "a_client_certificate_that_openssl_makes_by_default_is_presented";
+fn default_openssl_client_certificate_authenticates() {
+    const TEST: &str = "default_openssl_client_certificate_authenticates";
     let Some(machine) = Machine::new(TEST) else { return };
     if Command::new("openssl").arg("version").output().is_err() {
         return left_out(TEST, "openssl is absent");
@@ -253,8 +253,8 @@ fn a_client_certificate_that_openssl_makes_by_default_is_presented() {
 }
 
 #[test]
-fn the_key_of_another_certificate_is_named() {
-    let Some(machine) = Machine::new("the_key_of_another_certificate_is_named") else { return };
+fn mismatched_client_key_is_reported() {
+    let Some(machine) = Machine::new("mismatched_client_key_is_reported") else { return };
     let folder = machine.cluster.folder();
     let user = json!({"client-certificate": folder.join("server.pem"), "client-key": folder.join("clients.key")});
     let refused = machine.audit(&machine.config(&json!({}), user), &[], &[]);

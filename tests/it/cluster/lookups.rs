@@ -56,8 +56,8 @@ async fn a_real_api_server_answers_every_kind_of_look_up() {
 
 /// What a LimitRange gives that does not say it all.
 #[test]
-fn a_limit_range_gives_its_maximum_where_it_names_no_default() {
-    let Some(cluster) = shared("a_limit_range_gives_its_maximum_where_it_names_no_default") else { return };
+fn limit_range_without_a_default_uses_its_maximum() {
+    let Some(cluster) = shared("limit_range_without_a_default_uses_its_maximum") else { return };
     let namespace = cluster.namespace("limit-ranges");
     for (entry, limit, request) in [
         ("max: {memory: 2Gi}", "2Gi", "2Gi"),
@@ -79,8 +79,8 @@ fn a_limit_range_gives_its_maximum_where_it_names_no_default() {
 
 /// Why it is enough to ask for these names when a set is created.
 #[test]
-fn a_set_keeps_the_pods_of_its_ordinals_alone() {
-    let Some(cluster) = with_controllers("a_set_keeps_the_pods_of_its_ordinals_alone") else { return };
+fn statefulset_deletes_pods_outside_its_ordinal_range() {
+    let Some(cluster) = with_controllers("statefulset_deletes_pods_outside_its_ordinal_range") else { return };
     let namespace = cluster.namespace("ordinals");
     let pod = "metadata: {labels: {app: cart}}, spec: {containers: [{name: cart, image: cart}]}";
     for name in ["cart-0", "cart-9"] {
@@ -106,7 +106,7 @@ fn a_set_keeps_the_pods_of_its_ordinals_alone() {
 }
 
 #[test]
-fn a_burst_of_creates_shares_one_list_of_a_missing_kind_but_each_denial_has_its_own() {
+fn list_of_a_missing_kind_is_shared_by_creates_but_repeated_for_each_denial() {
     const CREATES: usize = 6;
     const SERVER: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: a}, spec: {selector: {matchLabels: {a: b}}, \
         template: {metadata: {labels: {a: b}}, spec: {containers: [{name: redis, image: 'redis:7.4', \

@@ -34,8 +34,8 @@ fn a_denial_names_rule_value_and_fix() {
 }
 
 #[test]
-fn baseline_warns_of_the_same_and_a_dry_run_says_so_too() {
-    let Some(webhook) = baseline("baseline_warns_of_the_same_and_a_dry_run_says_so_too") else { return };
+fn baseline_gives_the_same_warnings_and_patches_on_dry_run_and_apply() {
+    let Some(webhook) = baseline("baseline_gives_the_same_warnings_and_patches_on_dry_run_and_apply") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("warned");
     let objects = wrong();
@@ -51,9 +51,9 @@ fn baseline_warns_of_the_same_and_a_dry_run_says_so_too() {
 }
 
 #[test]
-fn a_scale_below_three_sentinels_is_denied_to_people_only() {
+fn scale_below_three_sentinels_is_denied_except_for_the_autoscaler() {
     const AUTOSCALER: &str = "system:serviceaccount:kube-system:horizontal-pod-autoscaler";
-    let Some(webhook) = production("a_scale_below_three_sentinels_is_denied_to_people_only") else { return };
+    let Some(webhook) = production("scale_below_three_sentinels_is_denied_except_for_the_autoscaler") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("scaled");
     cluster.apply(&namespace, &list(&sentinels(|_| ())));
@@ -85,8 +85,8 @@ fn a_scale_below_three_sentinels_is_denied_to_people_only() {
 }
 
 #[test]
-fn what_ran_before_us_can_be_restarted_relabelled_and_deleted() {
-    let Some(webhook) = production("what_ran_before_us_can_be_restarted_relabelled_and_deleted") else { return };
+fn preexisting_workload_can_be_restarted_relabelled_and_deleted() {
+    let Some(webhook) = production("preexisting_workload_can_be_restarted_relabelled_and_deleted") else { return };
     let cluster = webhook.cluster;
     let namespace = cluster.namespace("before-us");
     let mut objects = wrong();
@@ -113,8 +113,8 @@ fn what_ran_before_us_can_be_restarted_relabelled_and_deleted() {
 }
 
 #[test]
-fn a_foreground_deletion_ends_by_itself() {
-    let Some(webhook) = production("a_foreground_deletion_ends_by_itself") else { return };
+fn foreground_deletion_completes() {
+    let Some(webhook) = production("foreground_deletion_completes") else { return };
     let namespace = webhook.namespace("foreground");
     let release = Release::new("cart");
     webhook.cluster.apply(&namespace, &release.manifest());

@@ -10,7 +10,7 @@ use crate::support::left_out::left_out;
 use crate::support::redis::Redis;
 
 #[test]
-fn a_release_gets_the_four_patches_and_real_servers_take_its_maxmemory() {
+fn request_probe_service_and_maxmemory_are_patched_and_real_servers_start() {
     const TEST: &str = "the four patches";
     let Some(webhook) = baseline(TEST) else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("mission"));

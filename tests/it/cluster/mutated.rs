@@ -77,8 +77,8 @@ fn try_out(cluster: &ControlPlane, (verb, namespace): (&str, &str), objects: &[V
 }
 
 #[test]
-fn what_passes_without_us_passes_with_us_or_is_denied() {
-    let Some(cluster) = with_controllers("what_passes_without_us_passes_with_us_or_is_denied") else { return };
+fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
+    let Some(cluster) = with_controllers("fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors") else { return };
     // All rules, unlike the other tests here.
     let webhook = Webhook::start(cluster, "mutated", &["--mode=enforce", "--profile", "production"]);
     let (with, without) = (webhook.namespace("mutated"), cluster.namespace("mutated-without"));

@@ -24,8 +24,8 @@ fn list_commands() -> BTreeSet<String> {
 }
 
 #[test]
-fn each_quoted_command_runs() {
-    let Some(cluster) = shared("each_quoted_command_runs") else { return };
+fn commands_quoted_in_messages_run_without_error() {
+    let Some(cluster) = shared("commands_quoted_in_messages_run_without_error") else { return };
     let namespace = cluster.namespace("quoted-commands");
     let manifest = Release::new("cart").manifest();
     cluster.apply(&namespace, &manifest);
@@ -59,8 +59,8 @@ fn each_quoted_command_runs() {
 }
 
 #[test]
-fn the_commands_for_what_terraform_deploys_judge_it() {
-    let Some(cluster) = shared_with_helm("the_commands_for_what_terraform_deploys_judge_it") else { return };
+fn suggested_commands_check_workloads_deployed_by_terraform() {
+    let Some(cluster) = shared_with_helm("suggested_commands_check_workloads_deployed_by_terraform") else { return };
     let namespace = cluster.namespace("terraform-commands");
     let chart = Repository::new(&[
         ("Chart.yaml", "{apiVersion: v2, name: shop, version: 1.0.0}"),

@@ -10,8 +10,8 @@ use crate::support::control_plane::{ControlPlane, shared_with_helm};
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
 #[test]
-fn a_configuration_that_redis_refuses_is_denied_with_its_place() {
-    let Some(webhook) = baseline("a_configuration_that_redis_refuses_is_denied_with_its_place") else { return };
+fn invalid_redis_conf_in_a_config_map_is_denied_with_its_location() {
+    let Some(webhook) = baseline("invalid_redis_conf_in_a_config_map_is_denied_with_its_location") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("refused");
     let mut objects = sentinels(|_| ());
@@ -32,8 +32,8 @@ fn a_configuration_that_redis_refuses_is_denied_with_its_place() {
 
 /// In the order of Helm and of many files: while it can still be changed.
 #[test]
-fn a_service_that_comes_before_its_set_is_warned_of_where_it_calls_itself_headless() {
-    const TEST: &str = "a_service_that_comes_before_its_set_is_warned_of_where_it_calls_itself_headless";
+fn service_named_headless_with_a_cluster_ip_warns_before_its_statefulset_exists() {
+    const TEST: &str = "service_named_headless_with_a_cluster_ip_warns_before_its_statefulset_exists";
     let Some(webhook) = baseline(TEST) else { return };
     let namespace = webhook.namespace("early-service");
     let with_ip = |name: &'static str| {
@@ -58,8 +58,8 @@ fn meant_headless(name: &str) -> Value {
 }
 
 #[test]
-fn a_service_that_is_meant_to_be_headless_becomes_so_and_can_be_applied_again() {
-    const TEST: &str = "a_service_that_is_meant_to_be_headless_becomes_so_and_can_be_applied_again";
+fn service_with_a_headless_name_is_made_headless_and_can_be_reapplied() {
+    const TEST: &str = "service_with_a_headless_name_is_made_headless_and_can_be_reapplied";
     let (Some(cluster), Some(webhook)) = (shared_with_helm(TEST), baseline(TEST)) else { return };
     let namespace = webhook.namespace("meant-headless");
     let address = |name: &str| cluster.get("service", &namespace, name)["spec"]["clusterIP"].clone();
@@ -93,8 +93,8 @@ fn a_service_that_is_meant_to_be_headless_becomes_so_and_can_be_applied_again() 
 }
 
 #[test]
-fn a_service_that_comes_after_its_set_becomes_headless() {
-    let Some(webhook) = baseline("a_service_that_comes_after_its_set_becomes_headless") else { return };
+fn service_created_after_its_statefulset_is_made_headless() {
+    let Some(webhook) = baseline("service_created_after_its_statefulset_is_made_headless") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("late-service");
     let objects = sentinels(|objects| {
@@ -121,8 +121,8 @@ fn container(cluster: &ControlPlane, namespace: &str, name: &str) -> Value {
 }
 
 #[test]
-fn the_users_own_maxmemory_wins_at_the_next_rollout_and_not_before() {
-    let Some(webhook) = baseline("the_users_own_maxmemory_wins_at_the_next_rollout_and_not_before") else { return };
+fn user_maxmemory_replaces_the_owned_value_only_at_the_next_rollout() {
+    let Some(webhook) = baseline("user_maxmemory_replaces_the_owned_value_only_at_the_next_rollout") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("own-maxmemory");
     let mut votes = sentinels(|objects| objects[0]["data"]["redis.conf"] = json!("maxmemory-policy noeviction\n"));

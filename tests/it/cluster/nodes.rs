@@ -29,8 +29,8 @@ fn create_nodes(cluster: &ControlPlane, namespace: &str) {
 }
 
 #[test]
-fn what_rollouts_add_is_held_against_the_nodes() {
-    const TEST: &str = "what_rollouts_add_is_held_against_the_nodes";
+fn audit_compares_raised_memory_requests_with_node_capacity() {
+    const TEST: &str = "audit_compares_raised_memory_requests_with_node_capacity";
     if !has_controllers() {
         return left_out(TEST, "kube-controller-manager is absent");
     }

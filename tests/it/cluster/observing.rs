@@ -28,8 +28,8 @@ fn steady(mut line: Value) -> Value {
 }
 
 #[test]
-fn log_metrics_and_audit_log_say_what_the_page_shows() {
-    let Some(cluster) = with_controllers("log_metrics_and_audit_log_say_what_the_page_shows") else { return };
+fn observe_mode_log_metrics_and_audit_log_match_the_docs() {
+    let Some(cluster) = with_controllers("observe_mode_log_metrics_and_audit_log_match_the_docs") else { return };
     let policy = file_with_only("baseline", &[RULE]);
     let webhook = Webhook::start(cluster, "observing", &["--policy", &policy, "--mode", "observe"]);
     let namespace = cluster.namespace("shop");
@@ -90,8 +90,8 @@ fn sets() -> [StatefulSet; 3] {
 }
 
 #[test]
-fn the_preview_is_what_enforce_does_and_counts_a_create_once() {
-    let Some(cluster) = with_controllers("the_preview_is_what_enforce_does_and_counts_a_create_once") else { return };
+fn preview_matches_enforce_and_counts_a_create_once() {
+    let Some(cluster) = with_controllers("preview_matches_enforce_and_counts_a_create_once") else { return };
     let rules = [RULE, "maxmemory-missing", "maxmemory-above-ratio"];
     let enforcing = file_with_only("production", &rules);
     let warning = policy_file("production-warning", &only("production", &rules, "mode: warn"));

@@ -59,8 +59,8 @@ fn audits_as_check_does(cluster: &ControlPlane, name: &str, resources: &[Value],
 }
 
 #[test]
-fn an_audit_of_resources_finds_what_check_finds() {
-    const TEST: &str = "an_audit_of_resources_finds_what_check_finds";
+fn audit_of_custom_resources_matches_check() {
+    const TEST: &str = "audit_of_custom_resources_matches_check";
     let Some(cluster) = shared(TEST) else { return };
     install_definitions(cluster);
     audits_as_check_does(cluster, "audited-resources", &resources_to_fix(), Vec::new());
@@ -74,7 +74,7 @@ fn an_audit_of_resources_finds_what_check_finds() {
 }
 
 #[test]
-fn a_resource_gets_one_report_and_an_event_once_its_kind_is_installed() {
+fn custom_resource_gets_one_report_and_an_event_once_its_crd_is_installed() {
     let Some((cluster, _turn)) = continuous::cluster("a_resource_gets_one_report_and_an_event") else { return };
     continuous::install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("reported-resource");
@@ -116,7 +116,7 @@ fn a_resource_gets_one_report_and_an_event_once_its_kind_is_installed() {
 }
 
 #[test]
-fn a_role_without_the_optional_kinds_audits_in_silence_where_they_are_not_installed() {
+fn audit_needs_no_rbac_for_optional_kinds_that_are_not_installed() {
     let Some((cluster, _turn)) = continuous::cluster("a_role_without_the_optional_kinds") else { return };
     let namespace = cluster.namespace("older-role");
     cluster.apply(&namespace, &statefulset("cart").args(&["--maxmemory", "512mb"]).build().to_string());
@@ -141,8 +141,8 @@ fn a_role_without_the_optional_kinds_audits_in_silence_where_they_are_not_instal
 }
 
 #[test]
-fn the_pods_of_each_component_are_asked() {
-    let Some(cluster) = shared("the_pods_of_each_component_are_asked") else { return };
+fn live_audit_queries_the_pods_of_each_component() {
+    let Some(cluster) = shared("live_audit_queries_the_pods_of_each_component") else { return };
     install_definitions(cluster);
     let namespace = cluster.namespace("live-resource");
     let resource = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "metadata": {"name": "cart"}, "spec": {}});

@@ -44,8 +44,8 @@ fn assert_all_fixed_once(stored: &[Value]) {
 }
 
 #[test]
-fn resources_are_fixed_once_however_they_are_applied_again() {
-    let Some(webhook) = baseline("resources_are_fixed_once_however_they_are_applied_again") else { return };
+fn custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace() {
+    let Some(webhook) = baseline("custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace") else { return };
     let cluster = webhook.cluster;
     install_definitions(cluster);
     for (name, how) in [("operators-client", &["apply"][..]), ("operators-server", &["apply", "--server-side"])] {
@@ -65,8 +65,8 @@ fn resources_are_fixed_once_however_they_are_applied_again() {
 }
 
 #[test]
-fn a_helm_upgrade_changes_no_resource() {
-    const TEST: &str = "a_helm_upgrade_changes_no_resource";
+fn helm_upgrade_leaves_patched_custom_resources_unchanged() {
+    const TEST: &str = "helm_upgrade_leaves_patched_custom_resources_unchanged";
     let Some((cluster, webhook)) = shared_with_helm(TEST).zip(baseline(TEST)) else { return };
     install_definitions(cluster);
     let (namespace, chart) = (webhook.namespace("operators-helm"), tempfile::tempdir().unwrap());
@@ -84,8 +84,8 @@ fn a_helm_upgrade_changes_no_resource() {
 }
 
 #[test]
-fn a_resource_is_denied_and_its_operator_is_not() {
-    let Some(webhook) = production("a_resource_is_denied_and_its_operator_is_not") else { return };
+fn noncompliant_custom_resource_is_denied_but_operator_updates_pass() {
+    let Some(webhook) = production("noncompliant_custom_resource_is_denied_but_operator_updates_pass") else { return };
     let cluster = webhook.cluster;
     install_definitions(cluster);
     let namespace = cluster.namespace("operators-denied");
@@ -145,7 +145,7 @@ fn the_printed_patch_raises_maxmemory_after_the_rollout() {
 }
 
 #[test]
-fn opstrees_finalizer_excuses_no_low_limit_and_our_annotations_restart_nothing() {
+fn opstree_low_limit_is_denied_after_finalizer_and_annotations_restart_no_pods() {
     let Some(cluster) = with_controllers("opstrees_finalizer_excuses_no_low_limit") else { return };
     install_definitions(cluster);
     let webhook = Webhook::start(cluster, "opstree", &["--profile=resilient", "--ruleset=0.7"]);

@@ -28,8 +28,8 @@ fn args(cluster: &ControlPlane, kind: &str, namespace: &str) -> String {
 }
 
 #[test]
-fn a_workload_that_is_made_again_around_its_pods_restarts_none() {
-    let Some(webhook) = baseline("a_workload_that_is_made_again_around_its_pods_restarts_none") else { return };
+fn recreating_a_workload_over_orphaned_pods_restarts_no_pod() {
+    let Some(webhook) = baseline("recreating_a_workload_over_orphaned_pods_restarts_no_pod") else { return };
     let cluster = webhook.cluster;
     for (kind, revisions) in [("statefulset", "controllerrevisions"), ("deployment", "replicasets")] {
         let namespace = webhook.namespace(&format!("orphans-{kind}"));
@@ -59,8 +59,8 @@ fn a_workload_that_is_made_again_around_its_pods_restarts_none() {
 
 /// Why what a ReplicaSet had excuses nothing, and what a `ControllerRevision` had does.
 #[test]
-fn who_edits_a_namespace_writes_replica_sets_and_no_revisions() {
-    let Some(cluster) = with_controllers("who_edits_a_namespace_writes_replica_sets_and_no_revisions") else { return };
+fn edit_role_can_create_replica_sets_but_not_controller_revisions() {
+    let Some(cluster) = with_controllers("edit_role_can_create_replica_sets_but_not_controller_revisions") else { return };
     let namespace = cluster.namespace("orphans-rights");
     let binding = ["create", "rolebinding", "editor", "--clusterrole=edit", "--user=editor", "-n", &namespace];
     cluster.kubectl(&binding, "").done();
@@ -75,8 +75,8 @@ fn who_edits_a_namespace_writes_replica_sets_and_no_revisions() {
 }
 
 #[test]
-fn a_workload_that_is_deleted_with_its_pods_is_new() {
-    let Some(webhook) = baseline("a_workload_that_is_deleted_with_its_pods_is_new") else { return };
+fn workload_recreated_after_cascading_deletion_is_patched_as_new() {
+    let Some(webhook) = baseline("workload_recreated_after_cascading_deletion_is_patched_as_new") else { return };
     for kind in ["statefulset", "deployment"] {
         let namespace = webhook.namespace(&format!("renewed-{kind}"));
         let mut object = Release::new("cart").set();

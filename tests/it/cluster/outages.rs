@@ -16,11 +16,11 @@ const TOO_FEW: &str = "1 node(s) didn't match pod anti-affinity rules";
 const REFUSED: &str = "no PriorityClass with name absent";
 
 #[test]
-fn an_unbound_claim_too_few_nodes_and_a_refused_pod_are_named() {
+fn audit_reports_an_unbound_pvc_too_few_nodes_and_a_rejected_pod() {
     let programs = tool("kube-scheduler").and_then(|_| tool("kube-controller-manager"));
     let cluster = match programs.and_then(|_| ControlPlane::start("outages", &Place::here())) {
         Ok(cluster) => cluster,
-        Err(why) => return left_out("an_unbound_claim_too_few_nodes_and_a_refused_pod_are_named", &why),
+        Err(why) => return left_out("audit_reports_an_unbound_pvc_too_few_nodes_and_a_rejected_pod", &why),
     };
     let _scheduler = cluster.start_scheduler();
     let namespace = cluster.namespace("outages");

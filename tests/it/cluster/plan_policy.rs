@@ -71,8 +71,8 @@ fn pod_of(set: &Value, is_bound: bool) -> Value {
 }
 
 #[test]
-fn the_policy_gives_pods_their_memory_without_the_webhook() {
-    const TEST: &str = "the_policy_gives_pods_their_memory_without_the_webhook";
+fn mutating_admission_policy_applies_the_plan_without_the_webhook() {
+    const TEST: &str = "mutating_admission_policy_applies_the_plan_without_the_webhook";
     let Some(cluster) = shared_with_helm(TEST).and_then(|_| with_controllers(TEST)) else { return };
     if cluster.is_older_than(34, TEST) {
         return;

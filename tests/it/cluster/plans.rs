@@ -74,8 +74,8 @@ fn no_sync_changes_a_planned_template_with_plimsoll_switched_off_or_gone() {
 }
 
 #[test]
-fn a_workload_changes_its_way_only_at_its_users_rollout() {
-    let Some(cluster) = with_controllers("a_workload_changes_its_way_only_at_its_users_rollout") else { return };
+fn write_to_change_takes_effect_only_at_the_next_rollout() {
+    let Some(cluster) = with_controllers("write_to_change_takes_effect_only_at_the_next_rollout") else { return };
     let mut webhook = Webhook::start(cluster, "two-ways", &["--policy", &policy("workload")]);
     let namespace = webhook.namespace("two-ways");
     let objects = [Release::new("cart").service(), Release::new("cart").set()];
@@ -95,7 +95,7 @@ fn a_workload_changes_its_way_only_at_its_users_rollout() {
 }
 
 #[test]
-fn each_revision_of_a_deployment_keeps_its_plan_and_orphans_are_adopted_as_they_run() {
+fn plan_is_unchanged_after_rollout_undo_and_orphan_adoption() {
     let Some(cluster) = with_controllers("each_revision_of_a_deployment_keeps_its_plan") else { return };
     let webhook = Webhook::start(cluster, "revisions", &["--policy", &policy("pods")]);
     let namespace = webhook.namespace("planned-revisions");
@@ -124,8 +124,8 @@ fn each_revision_of_a_deployment_keeps_its_plan_and_orphans_are_adopted_as_they_
 }
 
 #[test]
-fn a_default_of_a_limit_range_hides_no_planned_request() {
-    let Some(cluster) = with_controllers("a_default_of_a_limit_range_hides_no_planned_request") else { return };
+fn planned_request_overrides_the_limit_range_default_request() {
+    let Some(cluster) = with_controllers("planned_request_overrides_the_limit_range_default_request") else { return };
     let webhook = Webhook::start(cluster, "ranged", &["--policy", &policy("pods")]);
     let namespace = webhook.namespace("planned-ranged");
     let limits = json!([{"type": "Container", "default": {"memory": "512Mi"}, "defaultRequest": {"memory": "64Mi"}}]);

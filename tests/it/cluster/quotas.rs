@@ -42,8 +42,8 @@ fn await_images(cluster: &ControlPlane, namespace: &str, expected: &[&str]) {
 
 /// What happened when the requests of a running release were raised at a rollout, whoever raised them.
 #[test]
-fn a_raised_request_loses_a_replica_to_the_quota() {
-    let Some(cluster) = with_controllers("a_raised_request_loses_a_replica_to_the_quota") else { return };
+fn request_raised_above_the_quota_loses_a_replica_without_the_webhook() {
+    let Some(cluster) = with_controllers("request_raised_above_the_quota_loses_a_replica_without_the_webhook") else { return };
     let namespace = cluster.namespace("quota-raised");
     bound(cluster, &namespace, "300Mi");
     cluster.apply(&namespace, &release("64Mi", "redis:7.4.1"));
@@ -57,8 +57,8 @@ fn a_raised_request_loses_a_replica_to_the_quota() {
 }
 
 #[test]
-fn a_rollout_through_us_loses_none() {
-    let Some(webhook) = baseline("a_rollout_through_us_loses_none") else { return };
+fn rollout_raises_requests_only_if_they_fit_the_quota() {
+    let Some(webhook) = baseline("rollout_raises_requests_only_if_they_fit_the_quota") else { return };
     let cluster = webhook.cluster;
     let namespace = cluster.namespace("quota-rollout");
     bound(cluster, &namespace, "300Mi");
@@ -87,8 +87,8 @@ fn a_rollout_through_us_loses_none() {
 
 /// Nothing but an event tells it otherwise.
 #[test]
-fn who_scales_above_the_quota_is_told_the_numbers() {
-    let Some(webhook) = baseline("who_scales_above_the_quota_is_told_the_numbers") else { return };
+fn scaling_above_the_quota_warns_with_remaining_and_requested_memory() {
+    let Some(webhook) = baseline("scaling_above_the_quota_warns_with_remaining_and_requested_memory") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("quota-scaled");
     bound(cluster, &namespace, "600Mi");
@@ -108,8 +108,8 @@ fn who_scales_above_the_quota_is_told_the_numbers() {
 }
 
 #[test]
-fn a_release_that_the_quota_can_not_hold_raised_comes_up_as_written() {
-    let Some(webhook) = baseline("a_release_that_the_quota_can_not_hold_raised_comes_up_as_written") else { return };
+fn new_workload_starts_all_pods_when_raised_requests_would_exceed_the_quota() {
+    let Some(webhook) = baseline("new_workload_starts_all_pods_when_raised_requests_would_exceed_the_quota") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("quota-create");
     bound(cluster, &namespace, "300Mi");

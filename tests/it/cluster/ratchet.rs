@@ -43,8 +43,8 @@ fn mark(webhook: &Webhook, namespace: &str) -> String {
 }
 
 #[test]
-fn an_upgrade_through_a_config_map_is_denied_as_its_install_is() {
-    let Some(webhook) = production("an_upgrade_through_a_config_map_is_denied_as_its_install_is") else { return };
+fn rollout_after_a_config_map_raises_maxmemory_too_high_is_denied() {
+    let Some(webhook) = production("rollout_after_a_config_map_raises_maxmemory_too_high_is_denied") else { return };
     for (name, how) in [("ratchet-client", CLIENT_SIDE), ("ratchet-server", SERVER_SIDE)] {
         let namespace = webhook.namespace(name);
         let kubectl = |args: &[&str]| webhook.cluster.kubectl(&[args, &["-n", &namespace]].concat(), "");
@@ -74,8 +74,8 @@ fn an_upgrade_through_a_config_map_is_denied_as_its_install_is() {
 
 /// What another webhook adds behind us belongs to the template that is recorded: the API server asks us again.
 #[test]
-fn the_record_is_of_what_is_stored_when_another_webhook_runs_later() {
-    let Some(webhook) = production("the_record_is_of_what_is_stored_when_another_webhook_runs_later") else { return };
+fn ratchet_records_the_template_as_mutated_by_a_later_webhook() {
+    let Some(webhook) = production("ratchet_records_the_template_as_mutated_by_a_later_webhook") else { return };
     let namespace = webhook.namespace("ratchet-reinvoked");
     let _later = OtherHook::start(webhook.cluster, "zzz-ratchet", &namespace, SET, "512Mi");
     apply(webhook, CLIENT_SIDE, &namespace, &[Release::new("cart").service(), conf("100mb")]);

@@ -13,8 +13,8 @@ use crate::support::left_out::left_out;
 /// Objects that mention Redis and are none: all of them are stored as they are. Few even reach us.
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn what_is_not_redis_is_left_alone() {
-    const TEST: &str = "what_is_not_redis_is_left_alone";
+fn non_redis_objects_are_not_patched_warned_or_denied() {
+    const TEST: &str = "non_redis_objects_are_not_patched_warned_or_denied";
     let Ok(files) = std::fs::read_dir(root().join("../shared/corpus/not-redis")) else {
         return left_out(TEST, "../shared/corpus is absent");
     };
@@ -67,8 +67,8 @@ fn what_is_not_redis_is_left_alone() {
 }
 
 #[test]
-fn nobody_is_asked_about_namespaces_that_are_off() {
-    let Some(webhook) = baseline("nobody_is_asked_about_namespaces_that_are_off") else { return };
+fn webhook_skips_kube_system_and_namespaces_with_mode_off() {
+    let Some(webhook) = baseline("webhook_skips_kube_system_and_namespaces_with_mode_off") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("switched-off");
     cluster.kubectl(&["label", "namespace", &namespace, "plimsoll.dev/mode=off"], "").done();
@@ -96,8 +96,8 @@ fn nobody_is_asked_about_namespaces_that_are_off() {
 
 /// A trial can't stop anybody's work, whatever becomes of Plimsoll.
 #[test]
-fn a_trial_lets_everything_pass_while_plimsoll_is_away() {
-    let Some(cluster) = with_controllers("a_trial_lets_everything_pass_while_plimsoll_is_away") else { return };
+fn observe_and_warn_modes_fail_open_while_the_webhook_is_down() {
+    let Some(cluster) = with_controllers("observe_and_warn_modes_fail_open_while_the_webhook_is_down") else { return };
     for mode in ["observe", "warn"] {
         let mut webhook = Webhook::start(cluster, mode, &["--profile", "production", &format!("--mode={mode}")]);
         let namespace = webhook.namespace(&format!("trial-{mode}"));
@@ -114,8 +114,8 @@ fn a_trial_lets_everything_pass_while_plimsoll_is_away() {
 
 /// Killed as the kernel kills, its configurations still there.
 #[test]
-fn a_dead_webhook_stops_new_workloads_and_nothing_else() {
-    let Some(cluster) = with_controllers("a_dead_webhook_stops_new_workloads_and_nothing_else") else { return };
+fn webhook_outage_blocks_new_redis_workloads_but_not_other_requests() {
+    let Some(cluster) = with_controllers("webhook_outage_blocks_new_redis_workloads_but_not_other_requests") else { return };
     let mut webhook = Webhook::start(cluster, "killed", &["--profile", "production"]);
     let namespace = webhook.namespace("killed");
     let objects = sentinels(|_| ());
@@ -156,8 +156,8 @@ fn a_dead_webhook_stops_new_workloads_and_nothing_else() {
 
 /// With `--client-ca` the API server is answered as before, by the certificate that its configuration names.
 #[test]
-fn an_api_server_that_shows_its_certificate_is_answered() {
-    let Some(cluster) = with_controllers("an_api_server_that_shows_its_certificate_is_answered") else { return };
+fn client_ca_accepts_the_api_server_certificate() {
+    let Some(cluster) = with_controllers("client_ca_accepts_the_api_server_certificate") else { return };
     let authority = format!("--client-ca={}", cluster.folder().join("authority.pem").display());
     let webhook = Webhook::start(cluster, "callers", &["--profile", "baseline", &authority]);
     let namespace = webhook.namespace("callers");
@@ -169,8 +169,8 @@ fn an_api_server_that_shows_its_certificate_is_answered() {
 /// The API server refuses an object on which a match condition takes too long: sizes are asked first.
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn nobody_is_refused_for_the_size_of_an_object() {
-    let Some(cluster) = with_controllers("nobody_is_refused_for_the_size_of_an_object") else { return };
+fn match_conditions_reject_no_object_for_its_size() {
+    let Some(cluster) = with_controllers("match_conditions_reject_no_object_for_its_size") else { return };
     let webhook = Webhook::start(cluster, "large", &["--profile", "baseline"]);
     let namespace = webhook.namespace("large");
     let variables: Vec<_> =
@@ -209,8 +209,8 @@ fn nobody_is_refused_for_the_size_of_an_object() {
 
 /// A Scale does not say what runs: only those that start no Pods can be kept away.
 #[test]
-fn a_scale_that_starts_no_pods_is_not_asked_about() {
-    let Some(cluster) = with_controllers("a_scale_that_starts_no_pods_is_not_asked_about") else { return };
+fn scale_that_adds_no_pods_is_not_sent_to_the_webhook() {
+    let Some(cluster) = with_controllers("scale_that_adds_no_pods_is_not_sent_to_the_webhook") else { return };
     let webhook = Webhook::start(cluster, "scales", &["--profile", "production"]);
     let namespace = webhook.namespace("scales");
     let mut web = Release::new("web").set();

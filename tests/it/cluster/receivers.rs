@@ -12,8 +12,8 @@ const REQUEST: &str = "memory-request-below-limit";
 const ABOVE: &str = "maxmemory-above-ratio";
 
 #[test]
-fn a_report_of_the_last_release_is_taken_over_and_keeps_its_times() {
-    let Some((cluster, _turn)) = cluster("a_report_of_the_last_release_is_taken_over_and_keeps_its_times") else {
+fn report_of_the_previous_release_is_adopted_and_keeps_its_timestamps() {
+    let Some((cluster, _turn)) = cluster("report_of_the_previous_release_is_adopted_and_keeps_its_timestamps") else {
         return;
     };
     for (file, kind) in
@@ -74,8 +74,8 @@ fn old_report(namespace: &str, uid: &Value, fingerprint: &Value) -> Value {
 }
 
 #[test]
-fn a_terminating_namespace_and_a_long_note_cost_no_event() {
-    let Some((cluster, _turn)) = cluster("a_terminating_namespace_and_a_long_note_cost_no_event") else { return };
+fn events_are_written_despite_a_terminating_namespace_and_a_long_note() {
+    let Some((cluster, _turn)) = cluster("events_are_written_despite_a_terminating_namespace_and_a_long_note") else { return };
     install(cluster, "reports/openreports.yaml");
     let (leaving, staying) = (cluster.namespace("aa-leaving"), cluster.namespace("ab-staying"));
     let mut held = Release::new("cart").set();

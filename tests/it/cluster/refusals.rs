@@ -40,8 +40,8 @@ fn fleet() -> Vec<Value> {
 }
 
 #[test]
-fn the_forecast_names_the_workloads_that_the_webhook_refuses() {
-    const TEST: &str = "the_forecast_names_the_workloads_that_the_webhook_refuses";
+fn audit_forecast_matches_the_workloads_that_the_webhook_denies() {
+    const TEST: &str = "audit_forecast_matches_the_workloads_that_the_webhook_denies";
     let Some((cluster, _turn)) = policy_objects::cluster(TEST) else { return };
     let sets = fleet();
     let mut items: Vec<Value> =

@@ -108,8 +108,8 @@ fn send_requests(cluster: &ControlPlane, namespace: &str, objects: &str) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn each_webhook_gets_the_requests_that_it_got_in_the_release() {
-    const TEST: &str = "each_webhook_gets_the_requests_that_it_got_in_the_release";
+fn webhooks_match_the_same_requests_as_in_the_released_chart() {
+    const TEST: &str = "webhooks_match_the_same_requests_as_in_the_released_chart";
     let Some(helm) = helms(TEST).pop() else { return };
     let cluster = match ControlPlane::start("registration", &Place::here()) {
         Ok(cluster) => cluster,

@@ -319,7 +319,7 @@ fn walk(tool: Tool, write_to: &str) {
 }
 
 #[test]
-fn into_workloads() {
+fn random_releases_keep_maxmemory_within_the_limit_with_write_to_workload() {
     // kubectl comes first, because the answer to a ConfigMap depends on it as the sender.
     for tool in first_or_all([Tool::ServerSide, Tool::Flux, Tool::ClientSide, Tool::Helm3, Tool::Helm4]) {
         walk(tool, "workload");
@@ -327,7 +327,7 @@ fn into_workloads() {
 }
 
 #[test]
-fn into_plans() {
+fn random_releases_keep_maxmemory_within_the_limit_with_write_to_pods() {
     for tool in first_or_all([Tool::Flux, Tool::ServerSide, Tool::ClientSide, Tool::Helm3, Tool::Helm4]) {
         walk(tool, "pods");
     }

@@ -70,9 +70,9 @@ fn results(report: &Value) -> &[Value] {
 }
 
 #[test]
-fn reports_of_both_kinds_open_whole_and_keep_their_findings_times() {
+fn earlier_release_reports_are_shown_in_full_and_keep_their_timestamps() {
     const NAMESPACE: &str = "released-reports";
-    let Some((cluster, _turn)) = cluster("reports_of_both_kinds_open_whole_and_keep_their_findings_times") else {
+    let Some((cluster, _turn)) = cluster("earlier_release_reports_are_shown_in_full_and_keep_their_timestamps") else {
         return;
     };
     install_definitions(cluster);

@@ -32,8 +32,8 @@ fn refuse_large_requests(namespace: &str) -> Value {
 }
 
 #[test]
-fn each_fix_is_tried_and_none_is_stored() {
-    let Some(cluster) = shared("each_fix_is_tried_and_none_is_stored") else { return };
+fn server_dry_run_reports_the_result_of_each_fix_and_stores_nothing() {
+    let Some(cluster) = shared("server_dry_run_reports_the_result_of_each_fix_and_stores_nothing") else { return };
     let namespace = cluster.namespace("dry-run");
     let set = |name: &str, limit: &str| {
         statefulset(name).limit(limit).request("256Mi").args(&["--maxmemory", "100mb"]).build()

@@ -4,8 +4,8 @@ use super::plimsoll;
 use super::webhook::{Webhook, with_controllers};
 
 #[test]
-fn the_self_test_tells_the_modes_apart() {
-    let Some(cluster) = with_controllers("the_self_test_tells_the_modes_apart") else { return };
+fn self_test_distinguishes_enforce_warn_and_observe() {
+    let Some(cluster) = with_controllers("self_test_distinguishes_enforce_warn_and_observe") else { return };
     let mut webhook = Webhook::start(cluster, "self-test", &["--profile", "production"]);
     let namespace = webhook.namespace("self-test");
     for (mode, evidence) in [("enforce", "--maxmemory 768mb"), ("warn", "warning"), ("observe", "invalid exception")] {

@@ -68,8 +68,8 @@ fn leaves_without_a_rollout(webhook: &Webhook, how: &[&str], objects: &[Value], 
 }
 
 #[test]
-fn values_taken_over_stay_when_plimsoll_goes() {
-    let Some(cluster) = with_controllers("values_taken_over_stay_when_plimsoll_goes") else { return };
+fn values_copied_into_the_manifest_survive_uninstall_without_a_rollout() {
+    let Some(cluster) = with_controllers("values_copied_into_the_manifest_survive_uninstall_without_a_rollout") else { return };
     let webhook = Webhook::start(cluster, "takeover", &["--profile", "baseline"]);
     let plain = Release::new("cart");
     for how in first_or_all([&["apply"][..], &["apply", "--server-side", "--force-conflicts"]]) {
@@ -79,8 +79,8 @@ fn values_taken_over_stay_when_plimsoll_goes() {
 }
 
 #[test]
-fn a_workload_is_asked_for_as_kubectl_asks() {
-    let Some(cluster) = with_controllers("a_workload_is_asked_for_as_kubectl_asks") else { return };
+fn why_honours_kubectl_namespace_context_and_impersonation_flags() {
+    let Some(cluster) = with_controllers("why_honours_kubectl_namespace_context_and_impersonation_flags") else { return };
     let namespace = cluster.namespace("asked-for");
     cluster.apply(&namespace, &Release::new("cart").manifest());
     let bare = "StatefulSet asked-for/cart: Plimsoll wrote nothing into it\n";
@@ -97,8 +97,8 @@ fn a_workload_is_asked_for_as_kubectl_asks() {
 }
 
 #[test]
-fn all_namespaces_lists_each_workload_with_our_values_once() {
-    let Some(cluster) = with_controllers("all_namespaces_lists_each_workload_with_our_values_once") else { return };
+fn all_namespaces_lists_each_workload_with_owned_values_once() {
+    let Some(cluster) = with_controllers("all_namespaces_lists_each_workload_with_owned_values_once") else { return };
     for (name, place) in [("listed-marks", "workload"), ("listed-plans", "pods")] {
         let webhook = Webhook::start(cluster, name, &["--profile", "baseline", "--write-to", place]);
         let namespace = webhook.namespace(name);

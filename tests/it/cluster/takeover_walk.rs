@@ -188,31 +188,31 @@ fn copy_all_values(cluster: &ControlPlane, tool: Tool, namespace: &str, mut mani
 }
 
 #[test]
-fn by_client_side_apply() {
+fn random_takeovers_lose_no_value_with_client_side_apply() {
     walk(Tool::ClientSide, "workload");
     walk(Tool::ClientSide, "pods");
 }
 
 #[test]
-fn by_server_side_apply() {
+fn random_takeovers_lose_no_value_with_server_side_apply() {
     walk(Tool::ServerSide, "workload");
     walk(Tool::ServerSide, "pods");
 }
 
 #[test]
-fn by_replace() {
+fn random_takeovers_lose_no_value_with_replace() {
     walk(Tool::Replace, "workload");
     walk(Tool::Replace, "pods");
 }
 
 #[test]
-fn by_helm_3() {
+fn random_takeovers_lose_no_value_with_helm_3() {
     walk(Tool::Helm3, "workload");
     walk(Tool::Helm3, "pods");
 }
 
 #[test]
-fn by_helm_4() {
+fn random_takeovers_lose_no_value_with_helm_4() {
     walk(Tool::Helm4, "workload");
     walk(Tool::Helm4, "pods");
 }

@@ -17,8 +17,8 @@ fn await_status(cluster: &ControlPlane, namespace: &str, name: &str, is_done: im
 }
 
 #[test]
-fn pods_of_an_older_revision_still_lack_their_maxmemory() {
-    let Some(cluster) = with_controllers("pods_of_an_older_revision_still_lack_their_maxmemory") else { return };
+fn audit_reports_pods_of_an_older_revision_without_maxmemory() {
+    let Some(cluster) = with_controllers("audit_reports_pods_of_an_older_revision_without_maxmemory") else { return };
     let namespace = cluster.namespace("triage-revision");
     let apply = |args: &[&str]| {
         let mut set = statefulset("locks").replicas(2).args(args).build();
@@ -41,8 +41,8 @@ fn pods_of_an_older_revision_still_lack_their_maxmemory() {
 }
 
 #[test]
-fn a_kill_is_found_also_if_only_the_workload_has_the_selected_label() {
-    let Some(cluster) = with_controllers("a_kill_is_found_also_if_only_the_workload_has_the_selected_label") else {
+fn audit_finds_an_oom_kill_when_only_the_workload_matches_the_selector() {
+    let Some(cluster) = with_controllers("audit_finds_an_oom_kill_when_only_the_workload_matches_the_selector") else {
         return;
     };
     let namespace = cluster.namespace("triage-kill");
@@ -77,8 +77,8 @@ fn a_kill_is_found_also_if_only_the_workload_has_the_selected_label() {
 }
 
 #[test]
-fn an_impact_names_the_namespaces_that_it_read() {
-    let Some(cluster) = shared("an_impact_names_the_namespaces_that_it_read") else { return };
+fn policy_impact_prints_its_namespace_scope() {
+    let Some(cluster) = shared("policy_impact_prints_its_namespace_scope") else { return };
     let impact =
         |more: &[&str]| plimsoll(cluster, &[&["policy", "impact", "cache", "--against", "cluster"], more].concat());
     let out = impact(&[]).out;
@@ -90,8 +90,8 @@ fn an_impact_names_the_namespaces_that_it_read() {
 }
 
 #[test]
-fn a_team_audits_its_namespaces_with_rights_only_there() {
-    let Some(cluster) = shared("a_team_audits_its_namespaces_with_rights_only_there") else { return };
+fn audit_of_several_namespaces_needs_only_namespaced_rbac() {
+    let Some(cluster) = shared("audit_of_several_namespaces_needs_only_namespaced_rbac") else { return };
     let [one, two, other] = ["triage-one", "triage-two", "triage-other"].map(|name| cluster.namespace(name));
     for namespace in [&one, &two, &other] {
         cluster.apply(namespace, &statefulset("cart").build().to_string());

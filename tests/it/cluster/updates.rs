@@ -29,8 +29,8 @@ fn pair(maxmemory: &str, request: &str) -> (String, String) {
 }
 
 #[test]
-fn a_helm_upgrade_with_the_same_values_finds_the_same_object() {
-    const TEST: &str = "a_helm_upgrade_with_the_same_values_finds_the_same_object";
+fn helm_upgrade_rolls_out_only_when_the_pod_template_changes() {
+    const TEST: &str = "helm_upgrade_rolls_out_only_when_the_pod_template_changes";
     let (Some(cluster), Some(webhook)) = (shared_with_helm(TEST), baseline(TEST)) else { return };
     let namespace = webhook.namespace("helm");
     let upgrade = |values: &[&str]| {
@@ -86,8 +86,8 @@ fn twenty() -> Vec<Value> {
 }
 
 #[test]
-fn twenty_old_sets_are_not_rolled_out_by_us() {
-    const TEST: &str = "twenty_old_sets_are_not_rolled_out_by_us";
+fn preexisting_statefulsets_are_not_rolled_out_by_label_reapply_or_scale() {
+    const TEST: &str = "preexisting_statefulsets_are_not_rolled_out_by_label_reapply_or_scale";
     let (Some(cluster), Some(webhook)) = (shared_with_helm(TEST), baseline(TEST)) else { return };
     let namespace = cluster.namespace("old-sets");
     let objects = list(&twenty());
@@ -127,8 +127,8 @@ fn twenty_old_sets_are_not_rolled_out_by_us() {
 }
 
 #[test]
-fn ours_follows_the_limit_both_ways() {
-    let Some(webhook) = baseline("ours_follows_the_limit_both_ways") else { return };
+fn owned_maxmemory_and_request_follow_the_limit_up_and_down() {
+    let Some(webhook) = baseline("owned_maxmemory_and_request_follow_the_limit_up_and_down") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("limits");
     for (name, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE)] {
@@ -156,8 +156,8 @@ fn ours_follows_the_limit_both_ways() {
 }
 
 #[test]
-fn another_ratio_waits_for_a_rollout_and_lowers_nothing() {
-    let Some(cluster) = with_controllers("another_ratio_waits_for_a_rollout_and_lowers_nothing") else { return };
+fn ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory() {
+    let Some(cluster) = with_controllers("ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory") else { return };
     let mut webhook = Webhook::start(cluster, "ratio", &["--profile", "baseline"]);
     let namespace = webhook.namespace("ratio");
     let apply = |image: &'static str, limit: &'static str| {
@@ -241,8 +241,8 @@ fn comes_and_goes(webhook: &Webhook, namespace: &str, how: &[&str], objects: &mu
 }
 
 #[test]
-fn going_and_coming_back_costs_one_rollout() {
-    let Some(cluster) = with_controllers("going_and_coming_back_costs_one_rollout") else { return };
+fn uninstalling_and_reinstalling_the_webhook_causes_one_rollout() {
+    let Some(cluster) = with_controllers("uninstalling_and_reinstalling_the_webhook_causes_one_rollout") else { return };
     for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
         let webhook = Webhook::start(cluster, &format!("{way}-away"), &["--profile", "baseline"]);
         let plain = Release::new("cart");

@@ -94,8 +94,8 @@ fn taken(cluster: &ControlPlane, namespace: &str, objects: &[Value]) -> BTreeSet
 }
 
 #[test]
-fn what_we_patch_passes_the_validation_of_the_api_server() {
-    const TEST: &str = "what_we_patch_passes_the_validation_of_the_api_server";
+fn patched_workloads_pass_api_server_validation() {
+    const TEST: &str = "patched_workloads_pass_api_server_validation";
     let Some(cluster) = shared(TEST) else { return };
     let namespace = cluster.namespace("valid");
     let all = patched_workloads();
@@ -125,11 +125,11 @@ fn what_we_patch_passes_the_validation_of_the_api_server() {
 }
 
 #[test]
-fn the_api_server_takes_the_examples_of_the_rule_pages() {
+fn rule_page_examples_pass_api_server_validation() {
     /// The kinds whose definitions a cluster does not have by itself.
     const CUSTOM: [&str; 6] =
         ["fluxcd.io", "argoproj.io", "monitoring.coreos.com", "autoscaling.k8s.io", "opstreelabs.in", "spotahome.com"];
-    let Some(cluster) = shared("the_api_server_takes_the_examples_of_the_rule_pages") else { return };
+    let Some(cluster) = shared("rule_page_examples_pass_api_server_validation") else { return };
     let mut objects = Vec::new();
     for rule in plimsoll::rules::all() {
         let page = std::fs::read_to_string(root().join(format!("docs/rules/{}.md", rule.id))).unwrap();

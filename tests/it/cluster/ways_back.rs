@@ -52,8 +52,8 @@ fn apply_by(cluster: &ControlPlane, tool: &str, namespace: &str, object: &Value)
 }
 
 #[test]
-fn a_value_that_the_user_takes_over_stays_theirs() {
-    let Some(webhook) = baseline("a_value_that_the_user_takes_over_stays_theirs") else { return };
+fn maxmemory_taken_over_by_the_user_stops_following_the_limit() {
+    let Some(webhook) = baseline("maxmemory_taken_over_by_the_user_stops_following_the_limit") else { return };
     let cluster = webhook.cluster;
     for tool in ["client-side", "server-side", "helm"] {
         let namespace = webhook.namespace(&format!("taken-{tool}"));
@@ -73,8 +73,8 @@ fn a_value_that_the_user_takes_over_stays_theirs() {
 }
 
 #[test]
-fn another_manager_takes_nothing_over() {
-    let Some(webhook) = baseline("another_manager_takes_nothing_over") else { return };
+fn values_stay_owned_when_another_field_manager_changes_the_limit() {
+    let Some(webhook) = baseline("values_stay_owned_when_another_field_manager_changes_the_limit") else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("other-manager"));
     apply_by(cluster, "server-side", &namespace, &set(&[], "256Mi", "1Gi"));
     let mut limit = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart"}});
@@ -86,8 +86,8 @@ fn another_manager_takes_nothing_over() {
 }
 
 #[test]
-fn an_overridden_edit_names_the_annotation_that_gives_the_values_back() {
-    let Some(webhook) = baseline("an_overridden_edit_names_the_annotation_that_gives_the_values_back") else { return };
+fn overridden_edit_prints_an_opt_out_command_that_restores_user_values() {
+    let Some(webhook) = baseline("overridden_edit_prints_an_opt_out_command_that_restores_user_values") else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("opt-out"));
     let manifest = set(&[], "256Mi", "1Gi");
     apply_by(cluster, "client-side", &namespace, &manifest);
@@ -111,8 +111,8 @@ fn an_overridden_edit_names_the_annotation_that_gives_the_values_back() {
 }
 
 #[test]
-fn a_request_that_is_lowered_for_a_pending_pod_is_obeyed() {
-    let Some(webhook) = baseline("a_request_that_is_lowered_for_a_pending_pod_is_obeyed") else { return };
+fn request_lowered_for_a_pending_pod_is_not_raised_again() {
+    let Some(webhook) = baseline("request_lowered_for_a_pending_pod_is_not_raised_again") else { return };
     let cluster = webhook.cluster;
     for request in ["256Mi", "512Mi"] {
         let namespace = webhook.namespace(&format!("pending-{}", request.to_lowercase()));
@@ -131,8 +131,8 @@ fn a_request_that_is_lowered_for_a_pending_pod_is_obeyed() {
 }
 
 #[test]
-fn a_revision_without_pods_gives_back_what_it_ran_with() {
-    let Some(webhook) = baseline("a_revision_without_pods_gives_back_what_it_ran_with") else { return };
+fn recreated_statefulset_recovers_owned_values_from_an_orphaned_revision() {
+    let Some(webhook) = baseline("recreated_statefulset_recovers_owned_values_from_an_orphaned_revision") else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("revision-left"));
     let mut manifest = set(&[], "256Mi", "1Gi");
     manifest["spec"]["replicas"] = json!(0);
@@ -151,8 +151,8 @@ fn a_revision_without_pods_gives_back_what_it_ran_with() {
 }
 
 #[test]
-fn a_bare_pod_is_applied_twice_by_each_delivery() {
-    let Some(webhook) = baseline("a_bare_pod_is_applied_twice_by_each_delivery") else { return };
+fn patched_bare_pod_can_be_reapplied_with_each_delivery() {
+    let Some(webhook) = baseline("patched_bare_pod_can_be_reapplied_with_each_delivery") else { return };
     let cluster = webhook.cluster;
     for name in ["official-args", "bitnami-standalone", "extra-flags", "bitnami-cluster"] {
         let release =

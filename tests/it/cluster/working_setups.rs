@@ -50,8 +50,8 @@ fn the_dry_run_of_a_valid_shrink_passes_as_the_apply_does() {
 }
 
 #[test]
-fn a_release_that_is_denied_in_part_says_what_is_stored() {
-    let Some(webhook) = production("a_release_that_is_denied_in_part_says_what_is_stored") else { return };
+fn denial_of_a_partly_applied_release_names_the_stored_config_map() {
+    let Some(webhook) = production("denial_of_a_partly_applied_release_names_the_stored_config_map") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("half-applied");
     let mut first = release("256Mi", "100mb");
@@ -78,8 +78,8 @@ fn a_release_that_is_denied_in_part_says_what_is_stored() {
 }
 
 #[test]
-fn a_witness_in_a_set_of_its_own_counts() {
-    let Some(webhook) = production("a_witness_in_a_set_of_its_own_counts") else { return };
+fn sentinel_in_a_separate_statefulset_counts_towards_the_minimum() {
+    let Some(webhook) = production("sentinel_in_a_separate_statefulset_counts_towards_the_minimum") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("witness");
     let objects = fixture("two-nodes-and-a-witness-by-name");
@@ -91,8 +91,8 @@ fn a_witness_in_a_set_of_its_own_counts() {
 }
 
 #[test]
-fn what_tools_bring_back_is_admitted() {
-    let Some(webhook) = production("what_tools_bring_back_is_admitted") else { return };
+fn objects_restored_by_velero_or_synced_by_vcluster_are_admitted() {
+    let Some(webhook) = production("objects_restored_by_velero_or_synced_by_vcluster_are_admitted") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("brought-back");
     let stored_args = |pod: &Value| {
@@ -125,8 +125,8 @@ fn deployment(app: &str, containers: &Value) -> String {
 }
 
 #[test]
-fn clients_and_exporters_pass_while_plimsoll_is_away() {
-    let Some(cluster) = with_controllers("clients_and_exporters_pass_while_plimsoll_is_away") else { return };
+fn clients_and_exporters_are_admitted_while_the_webhook_is_down() {
+    let Some(cluster) = with_controllers("clients_and_exporters_are_admitted_while_the_webhook_is_down") else { return };
     let mut webhook = Webhook::start(cluster, "clients", &["--profile", "production"]);
     let namespace = webhook.namespace("clients");
     webhook.kill();

@@ -17,7 +17,7 @@ use crate::support::redis::{Redis, redis_cli};
 use crate::support::statefulset::{StatefulSet, statefulset};
 
 #[test]
-fn the_first_step_ends_each_outage() {
+fn first_suggested_step_resolves_each_redis_cluster_outage() {
     run_all(&[
         old_addresses,
         unassigned_slots,
@@ -32,7 +32,7 @@ fn the_first_step_ends_each_outage() {
 
 #[test]
 #[ignore = "long: new nodes get five minutes to form a Cluster"]
-fn the_first_step_forms_a_cluster_of_new_nodes() {
+fn first_suggested_step_forms_a_redis_cluster_from_new_nodes() {
     run_all(&[|program| never_formed(program, 3), |program| never_formed(program, 6)]);
 }
 

@@ -15,7 +15,7 @@ fn audit(dump: String) -> Value {
 }
 
 #[test]
-fn each_outage_gets_the_cause_that_its_evidence_shows() {
+fn crash_dumps_get_the_expected_cause_and_next_step() {
     for (name, reason, rule, command) in [
         ("disk-full", Some("volume-full"), Some("volume-too-small"), "kubectl patch persistentvolumeclaim/data-cart-0"),
         ("last-words", Some("snapshot-damaged"), None, "kubectl debug pod/cart-0"),
@@ -50,7 +50,7 @@ fn find_step(name: &str, replacements: &[(&str, &str)]) -> (String, String) {
 }
 
 #[test]
-fn a_step_fits_the_pod_that_it_is_for() {
+fn next_step_depends_on_the_pod_storage_and_security_context() {
     assert!(find_step("crashes/enlarged-before", &[]).1.contains(r#""storage":"4096Mi""#));
     assert_eq!(find_step("crashes/opstree-aof", &[]).1, "");
     let unwritable = ("Write error", "Failed opening dump.rdb for saving: Permission denied;");
@@ -62,13 +62,13 @@ fn a_step_fits_the_pod_that_it_is_for() {
 }
 
 #[test]
-fn no_file_is_repaired_while_a_replica_may_hold_the_last_copy() {
+fn file_repair_is_not_suggested_while_a_replica_may_have_the_last_copy() {
     let (message, command) = find_step("crashes/last-words", &[("replicas: 1\n", "replicas: 2\n")]);
     assert!(command.is_empty() && message.contains("its replicas"), "{message}");
 }
 
 #[test]
-fn a_crash_that_is_over_is_told_and_gets_no_repair() {
+fn recovered_crash_is_reported_without_a_repair_step() {
     let running = [
         ("waiting: {reason: CrashLoopBackOff}", "running: {startedAt: '2026-12-01T10:00:00Z'}"),
         ("restartCount: 12", "restartCount: 1"),
@@ -93,7 +93,7 @@ fn a_pending_replica_explains_the_oom_kill_of_an_opstree_master() {
 }
 
 #[test]
-fn an_old_event_or_a_harmless_change_of_image_explains_nothing() {
+fn stale_event_or_harmless_image_change_is_not_reported_as_the_cause() {
     for dump in
         [read("crashes/disk-full").replace("T11:20", "T09:20"), read("crashes/older-image").replace("8.8.0", "7.0.0")]
     {
@@ -106,7 +106,7 @@ fn an_old_event_or_a_harmless_change_of_image_explains_nothing() {
 }
 
 #[test]
-fn the_text_shows_only_what_relates_to_the_outage() {
+fn text_output_hides_findings_unrelated_to_the_outage_without_all() {
     let print = |more: &[&str]| piped(&[&["audit"], more, &["--from-dump", "-"]].concat(), read("crashes/disk-full"));
     let count =
         |out: &str| out.lines().filter(|line| line.starts_with("  high ") || line.starts_with("  medium ")).count();
@@ -119,7 +119,7 @@ fn the_text_shows_only_what_relates_to_the_outage() {
 }
 
 #[test]
-fn a_replaced_pod_lacks_opstrees_maxmemory_too() {
+fn late_maxmemory_incident_includes_a_replaced_opstree_pod() {
     // cart-1 has never restarted.
     let audit = audit(read("engine/late-maxmemory"));
     let late = audit["incidents"].as_array().unwrap().iter().find(|it| it["reason"] == "late-maxmemory").unwrap();
@@ -128,7 +128,7 @@ fn a_replaced_pod_lacks_opstrees_maxmemory_too() {
 }
 
 #[test]
-fn only_an_audit_fails_on_outages_and_only_a_request_grants_logs() {
+fn check_rejects_fail_on_outage_and_rbac_grants_logs_only_with_the_flag() {
     assert_eq!(plimsoll(&["check", "--fail-on", "outage", "tests/fixtures/crashes"]).code, 2);
     assert!(plimsoll(&["generate", "rbac", "--logs"]).out.contains("pods/log"));
     assert!(!plimsoll(&["generate", "rbac", "--live"]).out.contains("pods/log"));

@@ -17,7 +17,7 @@ const KUBECTL: &str =
     r#"kubectl() { [ "$1" = debug ] || return 0; while [ "$1" != -- ]; do shift; done; shift; "$@"; }"#;
 
 #[test]
-fn each_version_repairs_its_append_only_file() {
+fn suggested_step_repairs_a_corrupt_aof_on_each_server_version() {
     for program in programs() {
         let first = Redis::start(&program, "appendonly yes\nappendfsync always");
         seed(&first, &[]);

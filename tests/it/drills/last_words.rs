@@ -112,7 +112,7 @@ fn find_reason(output: &str) -> String {
 }
 
 #[test]
-fn real_servers_say_each_row() {
+fn each_log_pattern_matches_the_output_of_real_servers() {
     let table = include_str!("../../../src/diagnosis/last_words.toml");
     let rows: BTreeSet<&str> =
         table.lines().filter_map(|line| line.strip_prefix("fault = \"")?.strip_suffix('"')).collect();

@@ -39,7 +39,7 @@ fn list_commands(objects: &[Value]) -> Vec<String> {
 }
 
 #[test]
-fn each_looping_pod_is_deleted_and_a_limit_that_no_pod_has_tried_stays() {
+fn oom_steps_delete_looping_pods_and_raise_only_a_limit_that_was_hit() {
     let [first, second] = [0, 1].map(|ordinal| format!("kubectl delete pod/cart-{ordinal} -n shop --ignore-not-found"));
     let set = cart("64Mi").replicas(2).build();
     assert_eq!(list_commands(&[set.clone(), killed("32Mi", 0), killed("64Mi", 1)]), [RAISE, &first, &second]);
@@ -52,7 +52,7 @@ fn each_looping_pod_is_deleted_and_a_limit_that_no_pod_has_tried_stays() {
 }
 
 #[test]
-fn no_pod_is_deleted_whose_files_end_with_it() {
+fn pod_deletion_is_not_suggested_when_data_is_on_an_empty_dir() {
     let set = cart("64Mi").args(&["--appendonly", "yes"]).volume("data", "/data", json!({"emptyDir": {}})).build();
     for limit in ["32Mi", "64Mi"] {
         assert_eq!(list_commands(&[set.clone(), killed(limit, 0)]), [""]);
@@ -60,7 +60,7 @@ fn no_pod_is_deleted_whose_files_end_with_it() {
 }
 
 #[test]
-fn the_count_and_the_events_show_a_loop_without_a_last_state() {
+fn crash_loop_is_detected_from_restart_count_and_events_without_last_state() {
     const KILL: &str = "Container redis failed liveness probe, will be restarted";
     const BACK_OFF: &str = "Back-off restarting failed container redis in pod cart-0_shop(1)";
     let (young, old) = ("2026-03-10T11:55:00Z", "2026-01-01T00:00:00Z");

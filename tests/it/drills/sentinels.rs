@@ -14,7 +14,7 @@ use crate::support::redis::Redis;
 use crate::support::statefulset::statefulset;
 
 #[test]
-fn the_first_step_ends_each_outage() {
+fn first_suggested_step_resolves_each_sentinel_outage() {
     run_all(&[
         failover,
         handover,

@@ -17,7 +17,7 @@ use crate::support::redis::{Redis, redis_cli};
 use crate::support::statefulset::statefulset;
 
 #[test]
-fn the_first_step_ends_each_outage() {
+fn first_suggested_step_resolves_each_standalone_outage() {
     run_all(&[full, failing_save, busy, loading, expired_certificate, without_config]);
 }
 
@@ -155,7 +155,7 @@ fn expired_certificate(program: &Path) {
 }
 
 #[test]
-fn a_long_pause_of_valkey_is_ended() {
+fn suggested_step_ends_a_long_client_pause_on_valkey() {
     let Some(program) = programs().into_iter().find(|it| it.with_file_name("valkey-server").exists()) else { return };
     let server = Redis::start(&program, CONF);
     let stage = Loopback::of(vec!["audit".to_owned(), format!("--live-address={}", server.address())]);
@@ -169,7 +169,7 @@ fn a_long_pause_of_valkey_is_ended() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn each_of_200_servers_gets_one_connection_and_each_question_once() {
+fn live_audit_of_200_servers_connects_once_each_and_repeats_no_query() {
     let Some(program) = programs().into_iter().next() else { return };
     let servers: Vec<Redis> = (0..200).map(|_| Redis::start(&program, "save \"\"\nmaxmemory 100mb\nhz 1")).collect();
     let (mut sets, mut arguments) = (Vec::new(), vec!["audit".to_owned(), "--from-dump=-".to_owned()]);

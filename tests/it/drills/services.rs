@@ -11,7 +11,7 @@ use super::{
 use crate::support::redis::Redis;
 
 #[test]
-fn the_first_step_ends_each_outage() {
+fn first_suggested_step_resolves_each_service_routing_outage() {
     run_all(&[behind_headless_service, beside_sentinels]);
 }
 

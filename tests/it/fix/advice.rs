@@ -26,7 +26,7 @@ fn read_finding(repository: &Repository, rule: &str) -> [String; 2] {
 }
 
 #[test]
-fn the_preset_is_named_and_kept() {
+fn advice_names_the_chart_resources_preset_and_keeps_its_values() {
     let Some(repository) = repository("fix::the_preset_is_named", "{}") else { return };
     let [message, advice] = read_finding(&repository, "maxmemory-missing");
     assert!(message.starts_with("you set no resources, so the chart's preset nano applies: "), "{message}");
@@ -59,7 +59,7 @@ fn ignored_resources_are_named_and_nothing_is_derived_from_the_preset() {
 }
 
 #[test]
-fn only_a_key_without_effect_is_called_ignored() {
+fn only_chart_values_without_effect_are_reported_as_ignored() {
     for (values, ignored) in [
         ("configuration: maxmemory 100mb", Some("`configuration`")),
         ("primary: {extraFlags: [--maxmemory, 100mb]}", Some("`primary.extraFlags`")),
@@ -83,7 +83,7 @@ fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
 }
 
 #[test]
-fn the_fix_of_a_saved_rendering_names_the_values_that_do_the_same() {
+fn fix_of_a_rendered_chart_names_the_equivalent_helm_values() {
     let rendering = include_str!("../../fixtures/releases/wrapped-sentinel.yaml");
     let repository = Repository::new(&[("redis.yaml", rendering)]);
     let answer = repository.plimsoll("fix redis.yaml --diff --unsafe --profile resilient --ruleset 0.6");

@@ -23,7 +23,7 @@ fn a_stream_passes_unrelated_documents_byte_for_byte() {
 }
 
 #[test]
-fn a_redis_that_cannot_be_read_fails_the_run() {
+fn unparsable_redis_manifest_exits_1_and_passes_through_unchanged() {
     let broken = CACHE.replace("1Gi}", "1Gi");
     let answer = piped(&["fix", "-"], broken.as_str());
     assert!(answer.err.contains("Nothing was fixed."), "{}", answer.err);
@@ -31,7 +31,7 @@ fn a_redis_that_cannot_be_read_fails_the_run() {
 }
 
 #[test]
-fn a_rule_selects_its_fixes() {
+fn rule_flag_selects_fixes_and_rejects_unknown_or_unfixable_rules() {
     let answer = piped(&["fix", "-", "--rule", "memory-request-below-limit"], CACHE);
     assert_eq!(answer.out, CACHE.replace("512Mi", "1Gi"));
     for (rule, problem) in [("maxmemory-mising", "is not a rule"), ("pdb-missing", "has no automatic fix")] {
@@ -69,7 +69,7 @@ fn ignores_and_exceptions_are_heeded() {
 }
 
 #[test]
-fn a_policy_can_ask_for_the_config_map() {
+fn policy_with_configmap_delivery_writes_maxmemory_to_the_config_map() {
     let policy = policy_file(
         "fix-delivery",
         "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: all}\n\
@@ -133,7 +133,7 @@ fn a_change_of_cluster_ip_is_named_as_immutable() {
 }
 
 #[test]
-fn a_known_chart_gets_its_values() {
+fn output_names_the_helm_values_of_a_known_chart() {
     let mut objects =
         documents(&fs::read_to_string(root().join("tests/fixtures/releases/bitnami-standalone.yaml")).unwrap());
     for object in &mut objects {

@@ -131,7 +131,7 @@ fn follow_manifests(files: &[PathBuf]) {
 }
 
 #[test]
-fn the_commands_for_a_sample_of_fixtures_keep_their_promises() {
+fn printed_commands_have_the_stated_effect_on_sampled_fixtures() {
     let mut files = list_manifests(&root().join("tests/fixtures/deployed"));
     files.extend(list_manifests(&root().join("tests/fixtures")).into_iter().step_by(45));
     follow_manifests(&files);
@@ -139,6 +139,6 @@ fn the_commands_for_a_sample_of_fixtures_keep_their_promises() {
 
 #[test]
 #[ignore = "long: every fixture"]
-fn the_commands_for_all_fixtures_keep_their_promises() {
+fn printed_commands_have_the_stated_effect_on_all_fixtures() {
     follow_manifests(&list_manifests(&root().join("tests/fixtures")));
 }

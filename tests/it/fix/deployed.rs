@@ -24,7 +24,7 @@ fn fix(manifest: &str, options: &str) -> (String, String) {
 }
 
 #[test]
-fn a_restart_that_does_harm_is_held_back() {
+fn fixes_that_cause_a_harmful_restart_are_withheld_without_new() {
     for (name, reason) in [
         ("queue-without-volume", "it keeps no files, so its data is lost. First "),
         ("rolling-update-on-claim", "two servers on one folder"),
@@ -40,7 +40,7 @@ fn a_restart_that_does_harm_is_held_back() {
 }
 
 #[test]
-fn the_output_begins_with_what_applying_does() {
+fn output_begins_with_the_data_loss_warning() {
     let queue = input("queue-without-volume");
     let (said, fixed) = fix(&queue.replace("purpose: queue", "purpose: cache"), "--suggested");
     assert!(said.lines().next().unwrap().ends_with(LOST) && fixed.contains("maxmemory"), "{said}");
@@ -62,7 +62,7 @@ fn an_immutable_field_is_written_only_for_a_new_server() {
 }
 
 #[test]
-fn a_new_ceiling_begins_with_measuring() {
+fn maxmemory_and_noeviction_are_withheld_until_used_memory_is_measured() {
     let evicting = input("full-server-stops-evicting");
     let unbounded = evicting.replace(", --maxmemory, 384mb, --maxmemory-policy, volatile-ttl", "");
     for (manifest, change) in [(evicting, ", noeviction"), (unbounded, "--maxmemory,")] {
@@ -84,7 +84,7 @@ fn only_a_declared_purpose_replaces_an_eviction_policy() {
 }
 
 #[test]
-fn the_question_on_a_purpose_names_or_counts_all_other_clients() {
+fn purpose_question_names_or_counts_all_other_clients() {
     let mut manifest = input("sessions-and-cache");
     let client = manifest.rsplit_once("---\n").unwrap().1.to_owned();
     for (name, expected) in [
@@ -98,7 +98,7 @@ fn the_question_on_a_purpose_names_or_counts_all_other_clients() {
 }
 
 #[test]
-fn a_base_keeps_what_would_restart_the_queue_of_one_overlay() {
+fn base_is_not_edited_if_that_would_restart_a_queue_in_an_overlay() {
     let base = input("queue-without-volume").replace("  annotations: {plimsoll.dev/purpose: queue}\n", "");
     let overlay = |purpose| {
         format!("namespace: {purpose}\nresources: [../base]\ncommonAnnotations: {{plimsoll.dev/purpose: {purpose}}}\n")
@@ -122,7 +122,7 @@ fn a_base_keeps_what_would_restart_the_queue_of_one_overlay() {
 }
 
 #[test]
-fn a_generated_config_map_restarts_its_server() {
+fn generated_config_map_is_not_edited_if_that_would_restart_a_queue() {
     let manifest = input("queue-without-volume").replace(
         "        ports: [{containerPort: 6379}]\n        resources: {requests: {memory: 128Mi}, limits: {memory: 256Mi}}\n",
         "        args: [/conf/redis.conf]\n        resources: {limits: {memory: 256Mi}}\n        \
@@ -156,7 +156,7 @@ fn values_that_restart_a_queue_are_held_back() {
 }
 
 #[test]
-fn what_workloads_share_is_said_once() {
+fn summary_prints_messages_shared_by_workloads_once() {
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS)]);
     for number in 0..6 {
         let purpose = if number % 2 == 0 { "purpose: queue" } else { "purpose: cache" };
@@ -172,7 +172,7 @@ fn what_workloads_share_is_said_once() {
 }
 
 #[test]
-fn argo_cds_server_stays_a_cache_under_another_name() {
+fn renamed_argo_cd_redis_is_still_classified_as_a_cache() {
     let labels = "labels: {app.kubernetes.io/name: argocd-kv, app.kubernetes.io/component: kv, \
                   app.kubernetes.io/part-of: argocd, app.kubernetes.io/managed-by: Helm}";
     let manifest = input("queue-without-volume").replace("annotations: {plimsoll.dev/purpose: queue}", labels);

@@ -228,7 +228,7 @@ fn the_settings_cover_each_profile_with_each_purpose() {
 }
 
 #[test]
-fn a_sample_of_manifests_is_not_harmed() {
+fn suggested_fixes_are_safe_updates_for_sampled_manifests() {
     let mut files = list_manifests(&root().join("tests/fixtures/deployed"));
     // The settings of the first file declare a queue. This one has no Pods.
     files.insert(0, root().join("tests/fixtures/harm/velero-old-replicaset.yaml"));
@@ -238,13 +238,13 @@ fn a_sample_of_manifests_is_not_harmed() {
 }
 
 #[test]
-fn a_sample_of_releases_is_not_harmed() {
+fn suggested_fixes_are_safe_updates_for_sampled_releases() {
     follow_charts("sample_of_releases", 1);
 }
 
 #[test]
 #[ignore = "long: every fixture, case and saved chart under every profile and purpose"]
-fn no_manifest_is_harmed() {
+fn suggested_fixes_are_safe_updates_for_all_manifests() {
     let mut files = list_manifests(&root().join("tests/fixtures"));
     for folder in ["../shared/cases", "../shared/charts"] {
         if root().join(folder).is_dir() {
@@ -258,6 +258,6 @@ fn no_manifest_is_harmed() {
 
 #[test]
 #[ignore = "long: every release under every profile and purpose"]
-fn no_release_is_harmed() {
+fn suggested_fixes_are_safe_updates_for_all_releases() {
     follow_charts("all_releases", SETTINGS);
 }

@@ -33,7 +33,7 @@ fn probe(kind: &str, script: &str) -> String {
 }
 
 #[test]
-fn a_probe_that_names_a_variable_is_printed_as_it_is() {
+fn probe_with_a_password_variable_is_not_redacted() {
     let script = "redis-cli -a \"${REDIS_PASSWORD}\" ping";
     let text = format!("{CACHE}{}", probe("readinessProbe", script));
     let diff = apply_diff(&Repository::new(&[("deploy/cache.yaml", &text)]), "deploy", "deploy/cache.yaml");
@@ -41,7 +41,7 @@ fn a_probe_that_names_a_variable_is_printed_as_it_is() {
 }
 
 #[test]
-fn names_of_secrets_and_suspect_lines_do_not_spoil_a_diff() {
+fn diff_near_secret_references_applies_and_leaks_no_password() {
     let unknown = "echo checking; /check.sh hunter2";
     for text in [
         CACHE.replace("--save,", "--requirepass, $(REDIS_PASSWORD), --save,"),
@@ -56,7 +56,7 @@ fn names_of_secrets_and_suspect_lines_do_not_spoil_a_diff() {
 }
 
 #[test]
-fn a_template_that_refers_to_a_secret_gives_a_patch() {
+fn diff_of_a_template_with_a_secret_key_ref_applies() {
     let env = "          env:\n          - name: REDIS_PASSWORD\n            valueFrom:\n              secretKeyRef:\n                \
                name: {{ .Release.Name }}\n                key: password\n          resources:";
     let template = CACHE.replace("          resources:", env);

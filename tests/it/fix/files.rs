@@ -47,7 +47,7 @@ fn read(folder: &TempDir, name: &str) -> String {
 }
 
 #[test]
-fn the_encoding_stays() {
+fn file_encoding_is_preserved() {
     let encodings: [fn(&str) -> Vec<u8>; 4] = [
         |text| format!("\u{feff}{text}").into_bytes(),
         |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
@@ -64,7 +64,7 @@ fn the_encoding_stays() {
 }
 
 #[test]
-fn the_mode_and_links_stay() {
+fn file_mode_and_symlinks_are_preserved() {
     let folder = folder_with(&[("real/cache.yaml", CACHE)]);
     let (real, link) = (folder.path().join("real/cache.yaml"), folder.path().join("link.yaml"));
     fs::set_permissions(&real, fs::Permissions::from_mode(0o640)).unwrap();
@@ -86,7 +86,7 @@ fn a_config_map_is_fixed_in_its_own_file() {
 }
 
 #[test]
-fn a_refused_file_takes_back_the_fixes_that_depend_on_it() {
+fn fixes_that_depend_on_an_uneditable_file_are_not_written() {
     let pod = format!(
         "{}    - {{name: other, image: busybox, resources: *r}}\n",
         READER.replace("resources:", "resources: &r")
@@ -117,7 +117,7 @@ fn an_alias_and_a_merged_value_are_refused() {
 
 /// The command reads the file first, and then waits for a named pipe.
 #[test]
-fn a_file_that_changes_meanwhile_is_refused() {
+fn file_modified_after_being_read_is_not_overwritten() {
     let folder = folder_with(&[("a.yaml", CACHE)]);
     let (file, pipe) = (folder.path().join("a.yaml"), folder.path().join("b.yaml"));
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());

@@ -49,7 +49,7 @@ fn fix_values(settings: &str, values: &str, options: &str) -> Option<Value> {
 }
 
 #[test]
-fn the_exporter_brings_a_service_monitor_only_where_there_are_some() {
+fn exporter_fix_disables_the_service_monitor_unless_the_release_has_one() {
     for (values, expected) in [
         ("other: 1\n", json!({"enabled": true, "serviceMonitor": {"enabled": false}})),
         ("otherMonitor: true\n", json!({"enabled": true})),
@@ -64,7 +64,7 @@ fn the_exporter_brings_a_service_monitor_only_where_there_are_some() {
 }
 
 #[test]
-fn a_selector_holds_the_name_of_a_release_only_if_that_is_known() {
+fn anti_affinity_selector_includes_the_release_name_only_if_known() {
     let named = format!("{SETTINGS}release-name = 'cart'\n");
     for (settings, options, instance) in [
         (SETTINGS, "--suggested", None),

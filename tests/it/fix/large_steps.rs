@@ -11,7 +11,7 @@ fn deployment(fields: &str) -> String {
 }
 
 #[test]
-fn a_large_step_needs_consent_in_a_file_but_not_in_a_stream() {
+fn large_memory_change_needs_a_flag_for_files_but_not_for_stdin() {
     let resource = "apiVersion: redis.redis.opstreelabs.in/v1beta2\nkind: Redis\nmetadata: {name: cache}\nspec:\n  \
         kubernetesConfig:\n    image: quay.io/opstree/redis:v8.2.1\n    \
         resources: {requests: {memory: «256Mi¦2Gi»}, limits: {memory: 2Gi}}\n";
@@ -45,7 +45,7 @@ fn a_large_step_needs_consent_in_a_file_but_not_in_a_stream() {
 }
 
 #[test]
-fn a_small_step_is_taken_and_the_last_line_sums_it_over_replicas_and_overlays() {
+fn small_memory_change_is_applied_and_summed_over_replicas_and_overlays() {
     for (resources, added) in [
         ("requests: {memory: «32Mi¦256Mi»}, limits: {memory: 256Mi}", "1792Mi of"),
         ("requests: {memory: «1Gi¦2Gi»}, limits: {memory: 2Gi}", "8192Mi of"),

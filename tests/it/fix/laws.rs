@@ -101,27 +101,27 @@ fn holds_in(folder: &Path, options: &[&str]) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_law_holds_for_all_fixtures() {
+fn fix_is_complete_and_idempotent_for_all_fixtures() {
     holds_in(&root().join("tests/fixtures"), &[]);
 }
 
 #[test]
-fn a_maxmemory_that_waits_for_the_request_is_written_with_it() {
+fn maxmemory_that_depends_on_a_request_fix_is_written_in_the_same_run() {
     let file = root().join("tests/fixtures/operators/to-fix.yaml");
     assert_eq!(fix_copy(&file, &[]), Ok(true));
     assert_eq!(fix_copy(&file, &["--unsafe"]), Ok(true));
 }
 
 #[test]
-fn the_law_holds_for_our_releases() {
+fn fix_is_complete_and_idempotent_for_release_fixtures() {
     holds_in(&root().join("tests/fixtures/releases"), &[]);
     holds_in(&root().join("tests/fixtures/releases"), &["--unsafe", "--profile", "cache"]);
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_law_holds_for_public_charts_and_operators() {
-    const TEST: &str = "the_law_holds_for_public_charts_and_operators";
+fn fix_is_complete_and_idempotent_for_public_charts_and_operators() {
+    const TEST: &str = "fix_is_complete_and_idempotent_for_public_charts_and_operators";
     for name in ["corpus", "charts", "operators"] {
         let folder = root().join("../shared").join(name);
         if folder.is_dir() {

@@ -147,7 +147,7 @@ fn lay_out(objects: &[Value], seed: u64) -> String {
 }
 
 #[test]
-fn the_layout_does_not_matter() {
+fn fix_gives_the_same_objects_and_keeps_comments_for_any_yaml_layout() {
     const FIX: [&str; 5] = ["fix", "-", "--unsafe", "--profile", "cache"];
     let first: u64 = std::env::var("PLIMSOLL_SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut releases: Vec<Vec<Value>> = own_releases().iter().map(Release::objects).collect();

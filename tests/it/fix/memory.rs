@@ -10,7 +10,7 @@ fn deployment(fields: &str) -> String {
 }
 
 #[test]
-fn a_server_gets_the_size_or_what_it_needs() {
+fn memory_flag_sets_a_missing_limit_raised_to_fit_request_or_maxmemory() {
     for (before, after) in [
         (
             "resources: {}",
@@ -38,7 +38,7 @@ fn a_server_gets_the_size_or_what_it_needs() {
 }
 
 #[test]
-fn a_resource_of_an_operator_gets_the_size() {
+fn memory_flag_sets_limit_and_request_of_a_custom_resource() {
     let resource = "apiVersion: redis.redis.opstreelabs.in/v1beta2\nkind: Redis\nmetadata: {name: cache}\n\
                     spec:\n  kubernetesConfig: {image: 'quay.io/opstree/redis:v8.2.1'}\n";
     let answer = piped(&["fix", "--memory", "1Gi", "-"], resource);
@@ -46,7 +46,7 @@ fn a_resource_of_an_operator_gets_the_size() {
 }
 
 #[test]
-fn without_a_size_the_findings_wait_for_one() {
+fn findings_that_need_a_limit_suggest_the_memory_flag() {
     let answer = piped(&["fix", "-"], deployment("resources: {}").as_str());
     assert!(answer.err.contains("3 findings wait for a memory limit: give one, as in `--memory"), "{}", answer.err);
     assert!(answer.code == 0 && !answer.err.contains("Nothing to fix"), "{}", answer.err);
@@ -65,14 +65,14 @@ fn an_unknown_maxmemory_gets_no_limit() {
 }
 
 #[test]
-fn the_short_summary_says_why_a_size_is_not_written() {
+fn short_summary_explains_why_no_limit_is_written() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
     let answer = piped(&["fix", "--suggested", "--memory", "512Mi", "-"], input.as_str());
     assert!(answer.err.contains("no limit while its maxmemory is unknown"), "{}", answer.err);
 }
 
 #[test]
-fn a_size_that_no_server_can_have_is_refused() {
+fn memory_flag_rejects_invalid_sizes() {
     for size in ["512", "512m", "1GB", "0", "9Ei"] {
         let answer = piped(&["fix", "--memory", size, "-"], "");
         assert!(answer.code == 2 && answer.err.contains("such as 512Mi"), "{size}: {}", answer.err);

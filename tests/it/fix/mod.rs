@@ -86,7 +86,7 @@ fn fixes_marked(test: &str, arguments: &str, files: &[(&str, &str)]) -> Option<A
 
 /// Each file of `tests/fixtures/fix` begins with a line of options, and marks every byte that is to change.
 #[test]
-fn only_the_marked_bytes_change() {
+fn fix_changes_exactly_the_bytes_marked_in_each_fixture() {
     let entries: Vec<_> = fs::read_dir(root().join("tests/fixtures/fix")).unwrap().collect();
     assert!(entries.len() > 10);
     for entry in entries {

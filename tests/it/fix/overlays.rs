@@ -80,7 +80,7 @@ fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
 }
 
 #[test]
-fn a_base_takes_the_fixes_that_its_overlays_share() {
+fn fixes_shared_by_all_overlays_are_written_to_the_base() {
     let Some(repository) = Repository::with_tools("fix::overlays::shared", &BASE) else { return };
     repository.write("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\n");
     let (answer, files) = fix(&repository, ".");
@@ -108,7 +108,7 @@ fn overlays_with_different_limits_get_their_own_values() {
 }
 
 #[test]
-fn an_overlay_that_is_sound_stays_as_it_builds() {
+fn compliant_overlay_builds_unchanged_after_fix() {
     let Some(repository) = Repository::with_tools("fix::overlays::sound", &BASE) else { return };
     let patch = "- {op: replace, path: /spec/template/spec/containers/0/resources/limits/memory, value: 512Mi}\n\
                  - {op: add, path: /spec/template/spec/containers/0/args/-, value: --maxmemory 100mb}";
@@ -124,7 +124,7 @@ fn an_overlay_that_is_sound_stays_as_it_builds() {
 }
 
 #[test]
-fn a_base_outside_the_named_paths_is_patched() {
+fn base_outside_the_given_paths_is_fixed_by_an_overlay_patch() {
     let Some(repository) = Repository::with_tools("fix::overlays::foreign", &BASE) else { return };
     repository.write("test/cache-patch.yaml", "# mine\n");
     let sidecar = "      containers:\n        - {name: web, image: nginx}\n";
@@ -199,7 +199,7 @@ fn the_file_of_a_generated_config_map_is_edited() {
 }
 
 #[test]
-fn a_value_that_is_replaced_later_is_left_alone() {
+fn value_set_by_a_kustomize_replacement_is_not_edited() {
     let replacement = "resources: [cache.yaml, size.yaml]\nreplacements:\n  - source: {name: size, fieldPath: data.request}\n    \
                        targets: [{select: {kind: Deployment}, fieldPaths: [spec.template.spec.containers.0.resources.requests.memory]}]\n";
     let size = "{apiVersion: v1, kind: ConfigMap, metadata: {name: size}, data: {request: 512Mi}}\n";
@@ -211,7 +211,7 @@ fn a_value_that_is_replaced_later_is_left_alone() {
 }
 
 #[test]
-fn a_first_limit_reaches_the_overlay_that_another_builds_on() {
+fn memory_flag_also_fixes_an_overlay_that_is_the_base_of_another() {
     let base = &CACHE[..CACHE.find("          args").unwrap()];
     let dev = "namespace: dev\nresources: [../prod]\npatches: [{path: large.yaml}]\n";
     let files = [
@@ -230,7 +230,7 @@ fn a_first_limit_reaches_the_overlay_that_another_builds_on() {
 }
 
 #[test]
-fn the_patches_and_variables_of_flux_take_their_fixes() {
+fn fixes_are_written_to_flux_patches_and_substitution_variables() {
     let Some(repository) = Repository::with_tools("fix::overlays::flux", &BASE[..2]) else { return };
     let patch = LARGE.replace('\n', "\n        ");
     let prod = format!("{FLUX}  path: ./base\n  patches:\n    - patch: |\n        {}\n", patch.trim_end());
@@ -251,7 +251,7 @@ fn the_patches_and_variables_of_flux_take_their_fixes() {
 }
 
 #[test]
-fn a_patch_repeats_no_text_of_a_chart() {
+fn no_kustomize_patch_is_written_for_args_rendered_by_a_chart() {
     let template = CACHE.replace("[--save, \"\"]", "[--maxmemory, '0']");
     let files = [
         ("store/redis/Chart.yaml", "apiVersion: v2\nname: redis\nversion: 1.0.0\n"),

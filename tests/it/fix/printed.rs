@@ -32,7 +32,7 @@ fn admit(objects: &[Value]) -> Vec<Value> {
 }
 
 #[test]
-fn generated_values_leave_the_webhook_nothing_to_write() {
+fn chart_rendered_with_generated_values_needs_no_webhook_patch() {
     let sized = "resources: {requests: {memory: 512Mi}, limits: {memory: 1Gi}}";
     for (shape, values, maxmemory) in [("presets", STANDALONE, "144mb"), ("deployment", sized, "768mb")] {
         let Some(repository) = release("fix::generated_values", shape, values) else { return };
@@ -58,7 +58,7 @@ fn generate_values_fails_for_a_value_that_the_chart_has_no_key_for() {
 }
 
 #[test]
-fn values_to_paste_hold_every_directive() {
+fn printed_helm_values_leave_nothing_to_fix() {
     let Some(repository) = release("fix::values_to_paste", "presets", "") else { return };
     let said = repository.plimsoll("fix chart --no-config --profile resilient --ruleset 0.4").out;
     let (_, rest) = said.split_once("(not tested):\n").unwrap();
@@ -67,7 +67,7 @@ fn values_to_paste_hold_every_directive() {
 }
 
 #[test]
-fn sizes_pass_check_as_they_are_printed() {
+fn manifests_and_values_printed_by_size_pass_check() {
     for profile in ["baseline", "production", "resilient", "cache"] {
         for (purpose, data) in [("cache", "100mb"), ("queue", "500mb"), ("store", "20gb")] {
             let size = ["size", "--no-config", "--data", data, "--purpose", purpose, "--profile", profile];

@@ -21,7 +21,7 @@ fn read(repository: &Repository, name: &str) -> String {
 }
 
 #[test]
-fn a_base_stays_if_its_overlays_cannot_be_built() {
+fn base_is_not_edited_if_its_overlays_cannot_be_built() {
     let repository = Repository::new(&OVERLAYS);
     let answer = fix(&repository, ".");
     assert_eq!((answer.code, read(&repository, "base/cache.yaml").as_str()), (1, CACHE), "{}", answer.err);
@@ -66,7 +66,7 @@ fn argo(path: &str, fields: &str) -> String {
 }
 
 #[test]
-fn a_workload_that_flux_or_argo_may_patch_stays() {
+fn workload_that_flux_or_argo_may_patch_is_not_edited() {
     for (path, fields, is_patched) in [
         ("./app", "patches: [{target: {kind: Deployment, name: cache}}]", true),
         ("./", "patches: [{target: {name: 'ca.*'}}]", true),
@@ -92,14 +92,14 @@ fn a_workload_that_flux_or_argo_may_patch_stays() {
 }
 
 #[test]
-fn a_redis_that_does_not_parse_is_not_called_sound() {
+fn diff_of_an_unparsable_redis_manifest_exits_1() {
     let broken = CACHE.replace("\"\"]", "\"]");
     let answer = fix(&Repository::new(&[("cache.yaml", broken.as_str())]), "--diff .");
     assert!(answer.code == 1 && answer.err.contains("Nothing was fixed.\n"), "{}", answer.err);
 }
 
 #[test]
-fn the_new_name_of_a_command_is_never_shown() {
+fn rename_command_target_is_redacted_in_diffs() {
     for (args, shown) in [
         ("--rename-command, CONFIG, hunter2", "CONFIG, (redacted)"),
         ("--rename-command CONFIG, hunter2", "CONFIG, (redacted)"),

@@ -42,7 +42,7 @@ impl Fixed {
 }
 
 #[test]
-fn an_eviction_policy_alone_makes_no_cache() {
+fn eviction_policy_alone_does_not_let_fix_lower_maxmemory() {
     let manifest = input("evicting-store");
     let fixed = Fixed::new(&manifest, "");
     assert!(fixed.text().contains("128mb"), "{}", fixed.said);
@@ -55,7 +55,7 @@ fn an_eviction_policy_alone_makes_no_cache() {
 }
 
 #[test]
-fn only_a_declared_cache_is_emptied_and_then_with_its_maxmemory() {
+fn data_losing_restart_is_written_only_for_a_declared_cache_with_maxmemory() {
     let manifest = input("emptied-for-cpu");
     let fixed = Fixed::new(&manifest, "");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
@@ -81,7 +81,7 @@ fn a_deployed_server_is_not_declared_a_cache_for_its_eviction_policy() {
 }
 
 #[test]
-fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
+fn memory_option_writes_limit_and_maxmemory_in_one_run() {
     let manifest = input("no-limit");
     let fixed = Fixed::new(&manifest, "");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
@@ -95,7 +95,7 @@ fn a_size_brings_the_limit_and_the_maxmemory_in_one_run() {
 }
 
 #[test]
-fn a_size_that_is_too_small_gets_no_command_that_leaves_the_server_unbounded() {
+fn too_small_memory_option_writes_nothing_and_suggests_no_partial_fix() {
     let replicated = input("no-limit").replace("\"yes\"]", "\"yes\", --replicaof, other, \"6379\"]");
     let fixed = Fixed::new(
         &replicated,
@@ -107,7 +107,7 @@ fn a_size_that_is_too_small_gets_no_command_that_leaves_the_server_unbounded() {
 }
 
 #[test]
-fn a_cpu_value_or_a_default_waits_for_another_change() {
+fn cpu_and_default_value_fixes_are_held_until_another_fix_restarts_the_pod() {
     let manifest = input("no-limit")
         .replace("\"yes\"]", "\"yes\", --maxmemory, 200mb]\n          resources: {limits: {memory: 1Gi, cpu: 200m}}");
     let fixed = Fixed::new(&manifest, "--profile baseline");
@@ -118,7 +118,7 @@ fn a_cpu_value_or_a_default_waits_for_another_change() {
 }
 
 #[test]
-fn values_restart_a_server_for_its_cpu_only_together_with_more() {
+fn cpu_fix_in_helm_values_is_written_only_with_other_fixes() {
     let values = "resources: {limits: {memory: 1Gi, cpu: 200m}}\npodAnnotations: {plimsoll.dev/purpose: cache}\n";
     for (options, is_written) in [("--rule cpu-limit-below-one-core", false), ("", true)] {
         let Some(repository) = release("fix::values_restart_a_server", "deployment", values) else { return };
@@ -139,7 +139,7 @@ fn a_release_gets_its_limit_and_maxmemory_in_the_second_run() {
 }
 
 #[test]
-fn a_cluster_that_would_forget_its_nodes_is_not_restarted() {
+fn fixes_that_restart_a_cluster_without_a_claim_are_held_back() {
     let manifest = input("cluster-without-claim");
     let fixed = Fixed::new(&manifest, "");
     assert!(!fixed.text().contains("maxmemory") && !fixed.text().contains("Probe"), "{}", fixed.said);
@@ -175,7 +175,7 @@ fn sentinels_restart_in_another_run_than_their_servers() {
 }
 
 #[test]
-fn the_command_reads_the_same_files_and_changes_only_its_workload() {
+fn printed_fix_command_keeps_its_paths_and_changes_only_its_workload() {
     let manifest = input("rolling-update-on-claim");
     let (workload, claim) = manifest.split_once("---\n").unwrap();
     let other = input("emptied-for-cpu").replace("shop", "web");
@@ -192,13 +192,13 @@ fn the_command_reads_the_same_files_and_changes_only_its_workload() {
 }
 
 #[test]
-fn a_workload_that_is_not_there_is_refused() {
+fn unknown_workload_option_is_a_usage_error() {
     let answer = Repository::new(&[("redis.yaml", REDIS)]).plimsoll("fix . --workload shop/cache");
     assert!(answer.code == 2 && answer.err.contains("there is no `shop/cache`; the input has cache"), "{}", answer.err);
 }
 
 #[test]
-fn a_post_renderer_keeps_its_output_until_the_ruleset_is_raised() {
+fn post_renderer_holds_back_restarting_fixes_only_from_ruleset_0_7() {
     let manifest = input("emptied-for-cpu");
     for (ruleset, is_held) in [("0.6", false), ("0.7", true)] {
         let answer = piped(&["fix", "-", "--suggested", "--ruleset", ruleset], manifest.as_str());
@@ -207,7 +207,7 @@ fn a_post_renderer_keeps_its_output_until_the_ruleset_is_raised() {
 }
 
 #[test]
-fn a_chart_that_lacks_its_password_names_the_entry_that_helps() {
+fn suggested_settings_entry_makes_a_chart_with_a_required_password_fixable() {
     let secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: cache}\nstringData:\n  \
                   password: {{ required \"give a password\" .Values.auth.password }}\n";
     let template = format!("{}{secret}", REDIS.replace(", --maxmemory, 192mb", ""));

@@ -59,7 +59,7 @@ fn list_serious(repository: &Repository) -> Vec<String> {
 }
 
 #[test]
-fn a_deployed_queue_gets_its_claim_only_with_new() {
+fn queue_gets_a_volume_claim_only_with_the_new_flag() {
     for kind in ["Deployment", "StatefulSet"] {
         let repository =
             Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &QUEUE.replace("Deployment", kind))]);
@@ -78,7 +78,7 @@ fn a_deployed_queue_gets_its_claim_only_with_new() {
 }
 
 #[test]
-fn a_store_keeps_its_volume_until_its_keys_are_copied() {
+fn replacing_the_empty_dir_of_a_store_is_held_back() {
     let store =
         QUEUE.replace("purpose: queue", "purpose: store").replace("serviceName: jobs", "strategy: {type: Recreate}");
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &store)]);
@@ -88,7 +88,7 @@ fn a_store_keeps_its_volume_until_its_keys_are_copied() {
 }
 
 #[test]
-fn only_a_deployed_cache_gets_a_lower_maxmemory() {
+fn maxmemory_is_lowered_for_a_cache_but_held_back_for_a_store() {
     for (purpose, is_kept) in [("store", true), ("cache", false)] {
         let manifest = QUEUE.replace("queue", purpose).replace("# pinned", "\n          args: [--maxmemory, 900mb]");
         let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &manifest)]);
@@ -99,7 +99,7 @@ fn only_a_deployed_cache_gets_a_lower_maxmemory() {
 }
 
 #[test]
-fn a_command_does_not_name_a_release_whose_name_is_guessed() {
+fn printed_command_uses_placeholders_when_the_release_name_is_guessed() {
     let values = "architecture: standalone\nmaster: {persistence: {enabled: false}}\n";
     let Some(repository) = release("fix::a_command_does_not_name", "presets", values) else { return };
     let said = repository.check(". -o json").out;
@@ -107,7 +107,7 @@ fn a_command_does_not_name_a_release_whose_name_is_guessed() {
 }
 
 #[test]
-fn a_bare_pod_gets_suggestions_only_with_new() {
+fn bare_pod_gets_suggested_fixes_only_with_the_new_flag() {
     let pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  \
                - {name: redis, image: 'redis:8.2.9', resources: {limits: {memory: 1Gi, cpu: 200m}}}\n";
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("a.yaml", pod)]);
@@ -118,7 +118,7 @@ fn a_bare_pod_gets_suggestions_only_with_new() {
 }
 
 #[test]
-fn an_overlay_gets_the_suggestions() {
+fn suggested_fixes_apply_to_a_kustomize_overlay() {
     let set = QUEUE.replace("Deployment", "StatefulSet");
     let files = [
         ("plimsoll.toml", SETTINGS),
@@ -126,16 +126,16 @@ fn an_overlay_gets_the_suggestions() {
         ("base/kustomization.yaml", "resources: [jobs.yaml]\n"),
         ("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\n"),
     ];
-    let Some(repository) = Repository::with_tools("fix::an_overlay_gets_the_suggestions", &files) else { return };
+    let Some(repository) = Repository::with_tools("fix::suggested_fixes_apply_to_a_kustomize_overlay", &files) else { return };
     let said = repository.plimsoll("fix . --suggested --new").out;
     assert_eq!(list_serious(&repository), ["auth-missing", "exporter-missing"], "{said}");
 }
 
 #[test]
-fn values_look_like_a_persons() {
+fn suggested_helm_values_use_block_scalars_and_keep_existing_style() {
     let values = "architecture: standalone\nmaster:\n  resourcesPreset: nano\n  persistence: {enabled: false}\n  \
                   podAnnotations: {plimsoll.dev/purpose: cache}\n";
-    let Some(repository) = release("fix::values_look_like_a_persons", "presets", values) else { return };
+    let Some(repository) = release("fix::suggested_helm_values_use_block_scalars_and_keep_existing_style", "presets", values) else { return };
     let said = repository.plimsoll("fix . --suggested").out;
     let fixed = read(&repository, "values.yaml");
     assert_eq!(list_serious(&repository), ["auth-missing"], "{said}{fixed}");
@@ -145,7 +145,7 @@ fn values_look_like_a_persons() {
 }
 
 #[test]
-fn a_charts_exporter_is_a_decision_from_ruleset_0_7() {
+fn chart_exporter_is_printed_instead_of_enabled_from_ruleset_0_7() {
     for (ruleset, is_written) in [("0.6", true), ("0.7", false)] {
         let Some(repository) = release("fix::an_exporter_is_a_decision", "sentinels", "replicas: 3\n") else { return };
         let said = repository
@@ -158,14 +158,14 @@ fn a_charts_exporter_is_a_decision_from_ruleset_0_7() {
 }
 
 #[test]
-fn a_third_sentinel_may_change_the_scripts_that_count_them() {
+fn too_few_sentinels_fix_raises_chart_replicas_to_three() {
     let Some(repository) = release("fix::a_third_sentinel", "sentinels", "replicas: 2\n") else { return };
     let said = repository.plimsoll("fix . --unsafe --rule too-few-sentinels").out;
     assert_eq!(read(&repository, "values.yaml"), "replicas: 3\n", "{said}");
 }
 
 #[test]
-fn the_command_that_check_prints_repairs_as_many_findings_as_it_says() {
+fn fix_command_printed_by_check_repairs_the_stated_number_of_findings() {
     let promise = Regex::new(r"`plimsoll (fix [^`]+)` repairs (\d+) ").unwrap();
     let mut random = Random::for_test(76);
     let mut kept = 0;

@@ -123,7 +123,7 @@ fn maxmemory_goes_into_the_configuration_that_the_server_reads() {
 }
 
 #[test]
-fn a_values_file_beside_the_chart_keeps_a_default_out_that_does_not_fit_it() {
+fn chart_default_is_not_written_if_it_does_not_fit_another_values_file() {
     let template = deployment(&format!("          args: [--maxmemory, '{{{{ .Values.size }}}}']\n{RESOURCES}"));
     let values = format!("{VALUES}size: '0'\n");
     let large = "redis: {resources: {requests: {memory: 8Gi}, limits: {memory: 8Gi}}}\n";
@@ -133,7 +133,7 @@ fn a_values_file_beside_the_chart_keeps_a_default_out_that_does_not_fit_it() {
 }
 
 #[test]
-fn a_value_that_another_workload_shares_stays() {
+fn value_shared_with_another_workload_is_not_changed() {
     let web = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
                spec: {template: {spec: {containers: [{name: web, image: nginx, resources: {{ toJson .Values.resources }} }]}}}\n";
     let template = deployment(&format!("          resources: {{{{ toJson .Values.resources }}}}\n{web}"));
@@ -156,7 +156,7 @@ fn a_limit_is_not_written_without_its_maxmemory() {
 }
 
 #[test]
-fn a_limit_does_not_reach_a_release_that_would_get_no_maxmemory() {
+fn limit_is_not_written_if_another_release_would_get_no_maxmemory() {
     let template = deployment(&format!("          args: {{{{ toJson .Values.args }}}}\n{RESOURCES}"));
     let values = [("values.yaml", "args: []\nredis: {resources: {}}\n"), ("values-large.yaml", "args: [--save, '']\n")];
     let files = [CHART, values[0], values[1], ("templates/redis.yaml", &template)];

@@ -106,7 +106,7 @@ fn render(repository: &Repository, assignments: &str) -> Value {
 }
 
 #[test]
-fn a_fixed_chart_holds_under_another_limit_and_with_a_claim() {
+fn fixed_chart_renders_correctly_with_another_limit_and_a_claim() {
     let seed = std::env::var("PLIMSOLL_SEED").map_or(1, |seed| seed.parse().unwrap());
     let runner = &mut TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
     let starts = STARTS.into_iter().cycle().skip(draw(runner, 0..STARTS.len()));
@@ -144,7 +144,7 @@ fn a_fixed_chart_holds_under_another_limit_and_with_a_claim() {
 }
 
 #[test]
-fn a_release_of_helmfile_or_terraform_joins_the_proof_or_keeps_the_chart_as_it_is() {
+fn chart_is_fixed_only_if_the_fix_fits_its_helmfile_and_terraform_releases() {
     let helmfile = |values: &str| format!("releases:\n  - {{name: shop, chart: ./shop, values: [{values}]}}\n");
     let terraform = |values: &str| {
         format!(
@@ -187,7 +187,7 @@ fn snapshots_are_turned_off_in_a_plain_manifest_but_never_in_a_base() {
 }
 
 #[test]
-fn a_base_stays_if_an_overlay_that_is_not_named_resizes_it() {
+fn base_is_not_fixed_if_an_overlay_outside_the_given_paths_resizes_it() {
     let prod = "resources: [../base]\npatches:\n  - target: {name: cache}\n    patch: |\n      \
                 - {op: replace, path: /spec/template/spec/containers/0/resources/limits/memory, value: 8Gi}\n";
     let files = [

@@ -88,7 +88,7 @@ fn nothing_is_derived_from_the_preset_of_another_version() {
 }
 
 #[test]
-fn a_text_of_values_keeps_its_comments_and_placeholders() {
+fn inline_values_string_keeps_its_comments_and_placeholders() {
     let helm = "      helm:
         values: |
           master:
@@ -105,7 +105,7 @@ fn a_text_of_values_keeps_its_comments_and_placeholders() {
 }
 
 #[test]
-fn shared_values_are_changed_only_for_all_their_readers() {
+fn shared_values_get_only_fixes_that_fit_every_release() {
     let shared = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shared}\ndata:\n  values.yaml: |\n    master:\n      \
                   resources: {requests: {memory: «128Mi¦256Mi»}, limits: {memory: 256Mi}}\n";
     let from = "  valuesFrom: [{kind: ConfigMap, name: shared}]\n";
@@ -117,7 +117,7 @@ fn shared_values_are_changed_only_for_all_their_readers() {
 }
 
 #[test]
-fn a_patch_of_a_release_takes_the_values_that_do_not_fit_its_base() {
+fn overlay_specific_values_are_written_to_the_helm_release_patch() {
     let base = "  values:\n    master:\n      resources: {requests: {memory: «64Mi¦256Mi»}, limits: {memory: 256Mi}}\n\
                 «¦      configuration: |\n        maxmemory 192mb\n»";
     let patch = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: redis}\nspec:\n  values:\n    \
@@ -135,7 +135,7 @@ fn a_patch_of_a_release_takes_the_values_that_do_not_fit_its_base() {
 }
 
 #[test]
-fn a_values_file_of_an_application_takes_the_values() {
+fn fixes_are_written_to_the_values_file_of_an_argo_cd_application() {
     let file = application("Application", "redis", "      helm: {valueFiles: [$values/prod.yaml]}\n");
     let values = format!("# Production.\narchitecture: standalone\n«¦{}»", fixing(0));
     fixes("fix::a_values_file_of", &[("redis.yaml", &file), ("prod.yaml", &values)]);
@@ -156,7 +156,7 @@ fn the_values_for_a_generated_release_are_printed() {
 }
 
 #[test]
-fn an_umbrella_gets_the_whole_keys_and_its_dependency_stays() {
+fn umbrella_chart_gets_prefixed_values_and_its_subchart_is_unchanged() {
     for key in ["redis", "cache"] {
         let dependency = format!("{{name: redis, version: 20.3.0, alias: {key}}}");
         let umbrella = format!("apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{dependency}]\n");
@@ -178,13 +178,13 @@ fn an_umbrella_gets_the_whole_keys_and_its_dependency_stays() {
 }
 
 #[test]
-fn a_copy_of_a_public_chart_stays() {
+fn vendored_public_chart_is_unchanged_and_its_values_are_printed() {
     let Some(answer) = fixes_marked("fix::a_copy_of_a_public_chart", ".", &STORE) else { return };
     assert!(answer.out.contains(&fixing(4)), "{}", answer.out);
 }
 
 #[test]
-fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor() {
+fn container_under_controllers_values_is_fixed_including_yaml_aliases() {
     let template = "\
 {{- $main := .Values.controllers.cache.containers.app }}
 {{- $container := omit $main \"probes\" | merge (dict \"name\" \"app\") }}
@@ -232,7 +232,7 @@ fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor
 }
 
 #[test]
-fn a_release_gets_all_three_values_of_resilient() {
+fn resilient_profile_writes_maxmemory_and_both_buffer_limits_to_a_release() {
     let values = "  values:\n    master:\n      resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}\n      \
                   configuration: |\n        hz 10\n«¦        maxmemory 116mb\n        \
                   client-output-buffer-limit pubsub 25mb 6400kb 60\n        \
@@ -244,7 +244,7 @@ fn a_release_gets_all_three_values_of_resilient() {
 
 /// Fixes a release of a chart that has the name and the keys of CloudPirates' valkey.
 #[test]
-fn a_key_for_maxmemory_does_not_wake_the_charts_eviction_policy() {
+fn maxmemory_value_does_not_activate_the_charts_default_eviction_policy() {
     let template = r#"apiVersion: v1
 kind: ConfigMap
 metadata: {name: valkey}
@@ -283,7 +283,7 @@ spec:
 }
 
 #[test]
-fn the_first_directive_may_bring_a_checksum_and_a_config_map_but_nothing_else() {
+fn directive_is_written_only_if_side_effects_are_its_checksum_and_config_map() {
     let template = r"{{- $lines := .Values.master.configuration }}
 {{- if $lines }}
 apiVersion: v1
@@ -335,7 +335,7 @@ spec:
 }
 
 #[test]
-fn nothing_is_derived_from_a_preset_while_the_size_stands_under_another_name() {
+fn nothing_is_derived_from_a_preset_if_the_size_is_under_an_ignored_key() {
     let umbrella = "apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{name: redis, version: 20.3.0}]\n";
     for (values, key, home) in [
         ("redis: {resourcesPreset: medium}\n", "redis.resourcesPreset", "resourcesPreset"),

@@ -35,13 +35,13 @@ fn apply_twice(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value
 }
 
 #[test]
-fn every_change_of_amounts_is_patched_once() {
+fn mutation_is_idempotent_for_every_request_and_limit_change() {
     change_all_amounts(statefulset("cache"));
 }
 
 /// A first limit then raises the request with it.
 #[test]
-fn so_it_is_where_the_user_wrote_a_maxmemory() {
+fn mutation_is_idempotent_for_resource_changes_with_a_user_set_maxmemory() {
     change_all_amounts(statefulset("cache").args(&["--maxmemory", "700mb"]));
 }
 

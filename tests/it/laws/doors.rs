@@ -53,7 +53,7 @@ fn foresees_patch(finding: &Finding, in_files: &[Judged]) -> bool {
 }
 
 #[test]
-fn the_objects_that_admission_looks_up_give_the_same_findings_in_files() {
+fn admission_and_file_checks_give_the_same_findings_for_the_same_objects() {
     let production = newest("production");
     let resilient = newest("resilient");
     let mut differences = Vec::new();

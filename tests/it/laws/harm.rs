@@ -34,7 +34,7 @@ fn mutated(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value>>) 
 }
 
 #[test]
-fn no_first_limit_is_below_what_the_configuration_may_use() {
+fn added_memory_limit_always_fits_the_configured_maxmemory() {
     for profile in PROFILES {
         for_each_workload_and_case(profile, |name, namespace, object| {
             let (patched, _) = mutated(namespace, object, None);
@@ -64,7 +64,7 @@ fn asked(workload: &Workload) -> u64 {
 }
 
 #[test]
-fn containers_never_ask_for_more_than_their_pod_has() {
+fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
     for pod in [
         json!({"requests": {"memory": "1Gi"}}),
         json!({"limits": {"memory": "2Gi"}}),
@@ -87,7 +87,7 @@ fn containers_never_ask_for_more_than_their_pod_has() {
 }
 
 #[test]
-fn who_is_given_a_maxmemory_is_given_a_policy_or_told() {
+fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let mut given = 0;
     for profile in PROFILES {
         for_each_workload_and_case(profile, |name, namespace, object| {
@@ -118,7 +118,7 @@ fn rolled_out(object: &Value) -> Value {
 }
 
 #[test]
-fn an_update_that_is_asked_about_again_keeps_its_patch_and_mark() {
+fn webhook_reinvocation_keeps_the_patch_and_mark_of_an_update() {
     let mut marked = 0;
     for profile in first_or_all(PROFILES) {
         for_each_workload_and_case(profile, |name, namespace, object| {
@@ -167,7 +167,7 @@ fn raised(object: &Value) -> Value {
 
 /// A mark proves nothing: what somebody else wrote is never taken out, whatever a mark in the request says of it.
 #[test]
-fn what_a_copied_mark_calls_ours_stays_where_it_is() {
+fn values_owned_by_a_copied_mark_are_left_unchanged() {
     for_each_workload_and_case("baseline", |name, namespace, object| {
         if is_pod(object) || is_owned(object) {
             return;
@@ -181,7 +181,7 @@ fn what_a_copied_mark_calls_ours_stays_where_it_is() {
 }
 
 #[test]
-fn nothing_is_put_behind_words_that_no_longer_reach_the_server() {
+fn no_argument_is_appended_after_a_shell_script_that_ignores_it() {
     const SCRIPT: &str = "echo port 6379 > r.conf && fetch >> r.conf && exec redis-server r.conf";
     for_each_workload_and_case("baseline", |name, namespace, object| {
         if is_pod(object) || is_owned(object) {

@@ -84,7 +84,7 @@ fn take_references(reading: Reading) -> (Reading, BTreeSet<Lookup>) {
 }
 
 #[test]
-fn a_known_model_is_the_model_read_again() {
+fn cached_model_equals_a_freshly_read_model() {
     let known = ModelCache::default();
     let mut releases = own_releases();
     releases.extend(own_cases());

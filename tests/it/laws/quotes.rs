@@ -79,17 +79,17 @@ fn read(release: Release) -> (String, Vec<Value>) {
 }
 
 #[test]
-fn no_word_of_ours_is_hidden_on_the_examples_of_the_rules() {
+fn webhook_redacts_none_of_its_own_text_on_rule_examples() {
     let rules = rules::all().into_iter().filter(|rule| rule.group != "releases");
     assert_nothing_is_hidden(rules.map(|rule| (rule.id.to_owned(), failing_example(&rule))));
 }
 
 #[test]
-fn no_word_of_ours_is_hidden_on_the_fixtures() {
+fn webhook_redacts_none_of_its_own_text_on_fixtures() {
     assert_nothing_is_hidden([own_releases(), own_cases(), chart_cases()].concat().into_iter().map(read));
 }
 
 #[test]
-fn no_word_of_ours_is_hidden_on_public_charts() {
-    assert_nothing_is_hidden(rendered_charts("no_word_of_ours_is_hidden_on_public_charts").into_iter().map(read));
+fn webhook_redacts_none_of_its_own_text_on_public_charts() {
+    assert_nothing_is_hidden(rendered_charts("webhook_redacts_none_of_its_own_text_on_public_charts").into_iter().map(read));
 }

@@ -22,8 +22,8 @@ fn password_file(folder: &Path, password: &str) -> String {
 }
 
 #[test]
-fn a_password_is_asked_for_taken_and_never_shown() {
-    let Some(program) = installed("a_password_is_asked_for_taken_and_never_shown") else { return };
+fn live_password_is_required_accepted_and_never_printed() {
+    let Some(program) = installed("live_password_is_required_accepted_and_never_printed") else { return };
     let server = Redis::start(&program, &format!("maxmemory 100mb\nrequirepass {SECRET}"));
     let address = [server.address()];
     let found = messages(&audit(&address, &[]));
@@ -38,8 +38,8 @@ fn a_password_is_asked_for_taken_and_never_shown() {
 
 /// What the user may not run is unknown; the rest is told.
 #[test]
-fn a_user_with_few_rights_hears_what_it_may() {
-    let Some(program) = installed("a_user_with_few_rights_hears_what_it_may") else { return };
+fn info_only_acl_user_gets_memory_findings_and_a_config_get_hint() {
+    let Some(program) = installed("info_only_acl_user_gets_memory_findings_and_a_config_get_hint") else { return };
     let acl =
         format!("user default off\nuser auditor on >{SECRET} -@all +info\nmaxmemory 1mb\nmaxmemory-policy noeviction");
     let server = Redis::start(&program, &acl);
@@ -59,8 +59,8 @@ fn a_user_with_few_rights_hears_what_it_may() {
 
 /// The rights that docs/audit.md names are known to a server, and to a Sentinel, and are enough.
 #[test]
-fn the_rights_of_the_page_are_enough() {
-    let Some(program) = installed("the_rights_of_the_page_are_enough") else { return };
+fn documented_acl_permissions_suffice_for_a_live_audit() {
+    let Some(program) = installed("documented_acl_permissions_suffice_for_a_live_audit") else { return };
     let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
     let rights: Vec<&str> = page.lines().filter(|line| line.starts_with("-@all ")).collect();
     let acl = |rights: &str| format!("user default off\nuser auditor on >{SECRET} {rights}");
@@ -74,8 +74,8 @@ fn the_rights_of_the_page_are_enough() {
 }
 
 #[test]
-fn tls_takes_the_users_authority_and_certificate() {
-    let Some(program) = installed("tls_takes_the_users_authority_and_certificate") else { return };
+fn tls_uses_the_given_ca_and_client_certificate() {
+    let Some(program) = installed("tls_uses_the_given_ca_and_client_certificate") else { return };
     let identity = Identity::for_loopback();
     let folder = run_folder("redis-tls");
     let write = |name: &str, text: &str| {
@@ -107,8 +107,8 @@ fn tls_takes_the_users_authority_and_certificate() {
 
 /// The certificates that `openssl` makes by default, which redis-cli takes.
 #[test]
-fn hand_made_certificates_are_accepted_or_explained() {
-    const TEST: &str = "hand_made_certificates_are_accepted_or_explained";
+fn openssl_certificates_are_accepted_or_rejected_with_a_reason() {
+    const TEST: &str = "openssl_certificates_are_accepted_or_rejected_with_a_reason";
     let Some(program) = installed(TEST) else { return };
     if Command::new("openssl").arg("version").output().is_err() {
         return left_out(TEST, "no openssl");
@@ -144,7 +144,7 @@ fn hand_made_certificates_are_accepted_or_explained() {
 }
 
 #[test]
-fn a_server_that_is_out_of_connections_is_high_with_or_without_a_user() {
+fn server_at_maxclients_is_a_high_finding_with_or_without_an_acl_user() {
     for (name, program) in servers_at_hand("a server that is out of connections") {
         let server = Redis::start(&program, &format!("maxclients 1\nuser auditor on >{SECRET} +@all"));
         let _held = wait_until("the only connection", PATIENCE, || {
@@ -165,7 +165,7 @@ fn a_server_that_is_out_of_connections_is_high_with_or_without_a_user() {
 }
 
 #[test]
-fn a_quorum_that_may_not_be_checked_is_unknown() {
+fn quorum_is_unknown_without_permission_for_ckquorum() {
     for (name, program) in servers_at_hand("a Sentinel that refuses CKQUORUM") {
         let master = Redis::start(&program, "save \"\"");
         let user = format!("user poor on >{SECRET} -@all +info +sentinel|masters");

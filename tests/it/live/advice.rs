@@ -11,8 +11,8 @@ use crate::support::statefulset::statefulset;
 const VALUE: usize = 65_000;
 
 #[test]
-fn a_first_limit_holds_the_measured_data() {
-    let Some(program) = installed("a_first_limit_holds_the_measured_data") else { return };
+fn suggested_memory_limit_fits_the_measured_data() {
+    let Some(program) = installed("suggested_memory_limit_fits_the_measured_data") else { return };
     let server = Redis::start(&program, "save \"\"");
     write(&server, (0..2170).map(|key| key.to_string()), VALUE);
     for (resources, limit) in [
@@ -40,8 +40,8 @@ fn a_first_limit_holds_the_measured_data() {
 }
 
 #[test]
-fn a_maxmemory_on_the_running_server_lasts_until_its_restart() {
-    let Some(program) = installed("a_maxmemory_on_the_running_server_lasts_until_its_restart") else { return };
+fn runtime_only_maxmemory_is_reported_as_lost_on_restart() {
+    let Some(program) = installed("runtime_only_maxmemory_is_reported_as_lost_on_restart") else { return };
     let server = Redis::start(&program, "save \"\"");
     let mut set = statefulset("cart").namespace("shop").limit("128Mi").args(&["--save", ""]).build();
     set["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
@@ -56,8 +56,8 @@ fn a_maxmemory_on_the_running_server_lasts_until_its_restart() {
 }
 
 #[test]
-fn the_fullest_server_comes_first() {
-    let Some(program) = installed("the_fullest_server_comes_first") else { return };
+fn audit_lists_the_fullest_server_first() {
+    let Some(program) = installed("audit_lists_the_fullest_server_first") else { return };
     let [empty, full] = [(); 2].map(|()| Redis::start(&program, "save \"\""));
     write(&full, (0..600).map(|key| key.to_string()), VALUE);
     let sets = ["a", "b"].map(|name| statefulset(name).namespace("shop").limit("64Mi").build());

@@ -60,7 +60,7 @@ fn each_server_gets_its_own_login_and_no_other() {
 }
 
 #[test]
-fn a_mistake_in_the_file_is_located_and_never_quoted() {
+fn credentials_file_errors_are_located_without_quoting_secrets() {
     let file = run_folder("credentials").join("logins.yaml");
     for (text, words) in [
         ("servers:\n- namespace: shop\n  password: \"hush\\q\"\n", "invalid YAML at line 3"),
@@ -97,8 +97,8 @@ fn a_mistake_in_the_file_is_located_and_never_quoted() {
 }
 
 #[test]
-fn the_example_of_the_page_works() {
-    let Some(program) = installed("the_example_of_the_page_works") else { return };
+fn documented_credentials_file_authenticates() {
+    let Some(program) = installed("documented_credentials_file_authenticates") else { return };
     let server = Redis::start(&program, &format!("{CONF}\nrequirepass example-local"));
     let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
     let example = page[page.find("\nservers:\n").unwrap()..].split("```").next().unwrap();

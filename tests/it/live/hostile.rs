@@ -26,8 +26,8 @@ fn liar(answer: &'static [u8], is_endless: bool) -> String {
 }
 
 #[test]
-fn who_hangs_lies_or_refuses_costs_itself_alone() {
-    let Some(program) = installed("who_hangs_lies_or_refuses_costs_itself_alone") else { return };
+fn hanging_or_malformed_server_does_not_affect_the_audit_of_others() {
+    let Some(program) = installed("hanging_or_malformed_server_does_not_affect_the_audit_of_others") else { return };
     let full = Redis::start(&program, "maxmemory 1mb\nmaxmemory-policy noeviction");
     let liars = [
         (liar(b"", false), "within 2s (--live-timeout)"),
@@ -56,8 +56,8 @@ fn who_hangs_lies_or_refuses_costs_itself_alone() {
 
 /// Operators rename CONFIG: what INFO says is known all the same.
 #[test]
-fn a_renamed_command_is_missing_alone() {
-    let Some(program) = installed("a_renamed_command_is_missing_alone") else { return };
+fn renamed_info_command_is_reported_as_an_unknown_fact() {
+    let Some(program) = installed("renamed_info_command_is_reported_as_an_unknown_fact") else { return };
     let server = Redis::start(&program, "rename-command CONFIG \"\"\nrename-command INFO hidden");
     let found = messages(&audit(&[server.address()], &[]));
     assert!(found["unknown-fact"].contains("the command INFO, which is renamed or disabled"), "{found:#?}");

@@ -13,7 +13,7 @@ const NEAR: &str = "live-memory-near-limit";
 const VALUE: usize = 65_000;
 
 #[test]
-fn the_server_that_dies_next_is_high_and_its_derived_maxmemory_is_not_safe() {
+fn server_near_its_limit_is_a_high_finding_and_its_maxmemory_fix_is_unsafe() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"");
         let mut set = statefulset("cart").namespace("shop").limit("64Mi").args(&["--save", ""]).build();

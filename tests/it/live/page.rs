@@ -22,8 +22,8 @@ fn the_memory_of_a_server_without_a_workload_is_unknown() {
 }
 
 #[test]
-fn the_page_shows_what_is_said_of_a_real_server() {
-    let Some(program) = installed("the_page_shows_what_is_said_of_a_real_server") else { return };
+fn documented_live_finding_matches_a_real_server() {
+    let Some(program) = installed("documented_live_finding_matches_a_real_server") else { return };
     let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb");
     let its = format!("shop/cart={}", server.address());
     let said = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;

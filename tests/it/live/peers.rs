@@ -23,8 +23,8 @@ fn wait_for(server: &Redis, words: &[&str], line: &str) {
 }
 
 #[test]
-fn a_replica_that_lost_its_master_is_told() {
-    let Some(program) = installed("a_replica_that_lost_its_master_is_told") else { return };
+fn replica_that_lost_its_master_is_reported() {
+    let Some(program) = installed("replica_that_lost_its_master_is_reported") else { return };
     let master = Redis::start(&program, CONF);
     let replica = Redis::start(&program, &format!("{CONF}\nreplicaof 127.0.0.1 {}", master.port));
     wait_for(&replica, &["info"], "master_link_status:up");
@@ -41,8 +41,8 @@ fn a_replica_that_lost_its_master_is_told() {
 }
 
 #[test]
-fn sentinels_without_a_majority_are_told() {
-    let Some(program) = installed("sentinels_without_a_majority_are_told") else { return };
+fn unreachable_sentinel_quorum_is_reported() {
+    let Some(program) = installed("unreachable_sentinel_quorum_is_reported") else { return };
     let master = Redis::start(&program, "save \"\"");
     let watch = format!(
         "sentinel monitor mymaster 127.0.0.1 {} 2\nsentinel down-after-milliseconds mymaster 1000",
@@ -86,8 +86,8 @@ fn cluster(program: &Path, more: &str) -> Vec<Redis> {
 }
 
 #[test]
-fn slots_that_nobody_serves_are_told() {
-    let Some(program) = installed("slots_that_nobody_serves_are_told") else { return };
+fn uncovered_cluster_slots_are_reported() {
+    let Some(program) = installed("uncovered_cluster_slots_are_reported") else { return };
     let mut nodes = cluster(&program, "");
     let answer = audit(&addresses(&nodes), &[]);
     assert_eq!((answer.code, messages(&answer).len()), (0, 0), "{}", answer.out);
@@ -108,8 +108,8 @@ fn slots_that_nobody_serves_are_told() {
 
 /// Only Valkey's debug filter cuts a node off.
 #[test]
-fn a_node_that_is_cut_off_is_no_dead_cluster() {
-    let servers = servers_at_hand("a_node_that_is_cut_off_is_no_dead_cluster");
+fn partitioned_node_is_not_reported_as_uncovered_slots() {
+    let servers = servers_at_hand("partitioned_node_is_not_reported_as_uncovered_slots");
     let Some((_, program)) = servers.iter().find(|(name, _)| name.starts_with("valkey-")) else { return };
     let nodes = cluster(program, "enable-debug-command yes");
     let replica = nodes.iter().find(|node| node.info("role") == "slave").unwrap();

@@ -68,7 +68,7 @@ fn ten_audits_of_a_busy_master_with_two_replicas_find_nothing() {
 }
 
 #[test]
-fn a_replica_that_waits_for_its_first_sync_is_healthy_and_one_with_a_wrong_password_is_not() {
+fn unsynced_replica_is_reported_for_a_wrong_password_but_not_a_pending_sync() {
     for (name, program) in first_or_all(servers_at_hand(TEST)) {
         let master = Redis::start(&program, &format!("{CONF}\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 5"));
         let follow = format!("{CONF}\nreplicaof 127.0.0.1 {}\nmasteruser nobody\nmasterauth wrong", master.port);
@@ -82,7 +82,7 @@ fn a_replica_that_waits_for_its_first_sync_is_healthy_and_one_with_a_wrong_passw
 }
 
 #[test]
-fn a_replica_that_loads_its_own_file_is_healthy() {
+fn replica_loading_its_rdb_file_is_not_reported_as_lagging() {
     // Redis 6 can't be made to answer while it loads slowly.
     let servers = servers_at_hand(TEST).into_iter().filter(|(name, _)| !name.starts_with("redis-6"));
     for (name, program) in first_or_all(servers) {

@@ -27,7 +27,7 @@ fn writes(server: &Redis, command: &str) -> bool {
 }
 
 #[test]
-fn no_version_is_changed_by_being_asked() {
+fn live_audit_is_read_only_on_every_server_version() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb\nmaxmemory-policy volatile-lru");
         for key in 0..50 {
@@ -64,7 +64,7 @@ fn no_version_is_changed_by_being_asked() {
 
 /// The line beside the finding does what it says.
 #[test]
-fn the_line_that_is_given_mends() {
+fn suggested_config_set_resolves_the_finding() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"");
         let dump = server.folder.join("dump.json");
@@ -86,7 +86,7 @@ fn the_line_that_is_given_mends() {
 }
 
 #[test]
-fn a_server_that_fills_up_is_told() {
+fn full_server_is_reported_as_near_maxmemory_or_as_evicting() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"\nmaxmemory 8mb\nmaxmemory-policy noeviction");
         let value = "x".repeat(100_000);
@@ -107,7 +107,7 @@ fn a_server_that_fills_up_is_told() {
 
 /// Each switch and number of each version is made to differ, in a workload of its own.
 #[test]
-fn no_suggested_config_set_is_refused_as_start_only() {
+fn config_set_is_never_suggested_for_an_immutable_directive() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"");
         let all = server.cli(&["config", "get", "*"]);

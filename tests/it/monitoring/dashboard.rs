@@ -96,7 +96,7 @@ fn every_query_returns_data_and_follows_the_variables() {
 }
 
 #[test]
-fn panels_have_their_own_ids_and_places() {
+fn panels_have_unique_ids_and_do_not_overlap() {
     let dashboard = dashboard();
     let (mut ids, mut cells) = (BTreeSet::new(), BTreeSet::new());
     for panel in dashboard["panels"].as_array().unwrap() {

@@ -6,7 +6,7 @@ use super::{default_rules, rule_file};
 use crate::support::command::{plimsoll, root};
 
 #[test]
-fn the_object_holds_the_rule_file() {
+fn prometheus_rule_spec_equals_the_rule_file() {
     let labels = ["--label", "release=kube-prometheus-stack", "--label", "example.com/on=true"];
     let answer = plimsoll(&[&["generate", "alerts", "--name", "shop", "-n", "monitoring"], &labels[..]].concat());
     let object: Value = serde_saphyr::from_str(&answer.out).unwrap();
@@ -20,7 +20,7 @@ fn the_object_holds_the_rule_file() {
 }
 
 #[test]
-fn a_wrong_option_is_named_with_advice() {
+fn invalid_alert_option_is_rejected_with_a_hint() {
     for (option, advice) in [
         ("--memory-ratio=80", "0.8 for 80%"),
         ("--memory-ratio=80%", "0.8 for 80%"),
@@ -51,7 +51,7 @@ fn a_wrong_option_is_named_with_advice() {
 }
 
 #[test]
-fn the_page_lists_each_alert_with_its_wait_and_severity() {
+fn alert_reference_lists_each_alert_with_its_duration_and_severity() {
     let page = std::fs::read_to_string(root().join("docs/reference/alerts.md")).unwrap();
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `Redis")).collect();
     let rules = default_rules();

@@ -80,8 +80,8 @@ fn each_case_fires_its_alert_and_no_other() {
 }
 
 #[test]
-fn each_threshold_moves_its_alert() {
-    let Some(promtool) = program("each_threshold_moves_its_alert", "promtool") else { return };
+fn each_threshold_option_can_silence_its_alert() {
+    let Some(promtool) = program("each_threshold_option_can_silence_its_alert", "promtool") else { return };
     for case in cases() {
         if let Some(option) = &case.silenced_by {
             passes(&promtool, &[option], &[expect(&case, None)]);

@@ -87,7 +87,7 @@ fn the_documented_query_counts_a_finding_that_occurred_once() {
 }
 
 #[test]
-fn the_chart_and_the_page_hold_what_the_commands_print() {
+fn chart_files_and_alert_reference_match_the_generated_output() {
     let files = root().join("deploy/chart/files");
     assert_file_holds(&files.join("dashboard.json"), &plimsoll(&["generate", "dashboard", "--webhook"]).out);
     let shipped: Value = serde_saphyr::from_str(&fs::read_to_string(files.join("alerts.yaml")).unwrap()).unwrap();

@@ -76,7 +76,7 @@ fn ask_server(node: &Node, namespace: &str) -> (Value, String) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_server_that_patched_scripts_start_reports_the_derived_maxmemory() {
+fn server_started_by_a_patched_script_has_the_derived_maxmemory() {
     const CASES: [&str; 7] = [
         "ha-3-address-from-a-lookup",
         "inline-branches",
@@ -86,7 +86,7 @@ fn a_server_that_patched_scripts_start_reports_the_derived_maxmemory() {
         "password-through-a-function",
         "tangled-init-script",
     ];
-    let Some(node) = shared("a_server_that_patched_scripts_start_reports_the_derived_maxmemory") else { return };
+    let Some(node) = shared("server_started_by_a_patched_script_has_the_derived_maxmemory") else { return };
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "store"},
         "stringData": {"password": PASSWORD, "default-password": PASSWORD}});
     let mut namespaces = Vec::new();

@@ -242,8 +242,8 @@ fn peak(pod: &Value) -> u64 {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_pod_survives_what_is_sent_to_it() {
-    let Some(node) = shared("a_pod_survives_what_is_sent_to_it") else { return };
+fn webhook_pod_survives_floods_and_hostile_requests() {
+    let Some(node) = shared("webhook_pod_survives_floods_and_hostile_requests") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     let certificate: &Path = install(&node.cluster);
     let pod = start_pod(node, "attacked", LIMIT, &[BUDGET]);

@@ -109,8 +109,8 @@ fn guarded(node: &Node) -> String {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn plimsoll_serves_from_inside_a_cluster_and_restarts_unnoticed() {
-    let Some(node) = shared("plimsoll_serves_from_inside_a_cluster_and_restarts_unnoticed") else { return };
+fn in_cluster_webhook_patches_every_create_during_a_rolling_restart() {
+    let Some(node) = shared("in_cluster_webhook_patches_every_create_during_a_rolling_restart") else { return };
     // The shipped timeout of 3 s holds here, which a starved Pod misses.
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     install(&node.cluster);

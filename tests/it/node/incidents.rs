@@ -80,10 +80,10 @@ fn start_fleet(node: &Node) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
+fn fleet_audit_lists_crashing_servers_first() {
     // Thirty Pods that start beside the lives starve the API server.
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
-    let Some(node) = start_own("incidents", "the_audit_of_a_fleet_begins_with_its_dying_servers") else {
+    let Some(node) = start_own("incidents", "fleet_audit_lists_crashing_servers_first") else {
         return;
     };
     start_fleet(&node);

@@ -201,8 +201,8 @@ pub(super) fn uninstall(release: &ChartRelease) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
-    const TEST: &str = "one_command_installs_it_and_no_disturbance_lets_a_redis_through";
+fn chart_admits_no_unpatched_redis_during_upgrade_cert_renewal_or_pod_kill() {
+    const TEST: &str = "chart_admits_no_unpatched_redis_during_upgrade_cert_renewal_or_pod_kill";
     let Some((node, _alone)) = exclusive(TEST) else { return };
     let Some(helm) = helms(TEST).into_iter().next() else { return };
     let release = ChartRelease::usual(&node.cluster, helm);
@@ -235,8 +235,8 @@ fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_chart_takes_over_a_running_installation_unnoticed() {
-    const TEST: &str = "the_chart_takes_over_a_running_installation_unnoticed";
+fn chart_takes_over_a_running_installation_without_downtime() {
+    const TEST: &str = "chart_takes_over_a_running_installation_without_downtime";
     let Some((node, _alone)) = exclusive(TEST) else { return };
     let Some(helm) = helms(TEST).pop() else { return };
     let release = ChartRelease::usual(&node.cluster, helm);
@@ -260,8 +260,8 @@ fn the_chart_takes_over_a_running_installation_unnoticed() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_rollback_an_orphaning_and_a_drain_all_end() {
-    const TEST: &str = "a_rollback_an_orphaning_and_a_drain_all_end";
+fn helm_rollback_orphan_delete_and_node_drain_complete() {
+    const TEST: &str = "helm_rollback_orphan_delete_and_node_drain_complete";
     const VALUES: &str =
         "mode=enforce,profile=production,audit.enabled=true,audit.replicas=1,policies.all.extends=production";
     let Some((node, _alone)) = exclusive(TEST) else { return };
@@ -293,8 +293,8 @@ fn a_rollback_an_orphaning_and_a_drain_all_end() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit() {
-    const TEST: &str = "it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit";
+fn chart_runs_on_host_network_as_any_uid_and_removes_reports_with_the_audit() {
+    const TEST: &str = "chart_runs_on_host_network_as_any_uid_and_removes_reports_with_the_audit";
     const VALUES: &str = "mode=enforce,profile=cache,replicas=1,hostNetwork=true,ports.webhook=10270,ports.metrics=10271,\
         podSecurityContext.runAsUser=1000680000,podSecurityContext.runAsGroup=0,audit.enabled=true,audit.replicas=1";
     let Some((node, _alone)) = exclusive(TEST) else { return };

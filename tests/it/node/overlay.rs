@@ -37,8 +37,8 @@ fn maxmemory(node: &Node, namespace: &str) -> String {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn overlay_written_by_hand_takes_effect_on_a_node() {
-    let Some(node) = shared("overlay_written_by_hand_takes_effect_on_a_node") else { return };
+fn manually_patched_overlay_takes_effect_on_a_node() {
+    let Some(node) = shared("manually_patched_overlay_takes_effect_on_a_node") else { return };
     let cluster = &node.cluster;
     let namespace = cluster.namespace("overlay-by-hand");
     cluster.apply(&namespace, MANIFEST);

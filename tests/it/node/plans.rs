@@ -22,7 +22,7 @@ fn next_server(node: &Node, namespace: &str, pod: &str, replaced: &str) -> (Stri
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_planned_server_has_its_maxmemory_after_an_eviction_and_a_new_limit() {
+fn plan_sets_maxmemory_after_a_pod_eviction_and_a_limit_change() {
     let Some(node) = shared("a_planned_server_has_its_maxmemory") else { return };
     let cluster = &node.cluster;
     let policy = policy_file("write-to-pods", &only("baseline", &RULES_IN_CLUSTER_TESTS, "writeTo: pods"));

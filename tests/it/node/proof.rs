@@ -242,8 +242,8 @@ fn the_overlay_reaches_redis_and_follows_the_limit() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_policy_of_ours_reaches_redis_beside_maxmemory() {
-    let Some(node) = shared("a_policy_of_ours_reaches_redis_beside_maxmemory") else { return };
+fn patched_eviction_policy_and_maxmemory_both_reach_redis() {
+    let Some(node) = shared("patched_eviction_policy_and_maxmemory_both_reach_redis") else { return };
     let namespace = guarded(node, "proof-policy");
     let head = "kind: StatefulSet\nmetadata: {name: cache";
     start(node, &namespace, &with(CACHE, head, &format!("{head}, labels: {{{EVICTING}}}")));
@@ -259,8 +259,8 @@ fn a_policy_of_ours_reaches_redis_beside_maxmemory() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_denied_configuration_is_one_that_redis_ends_at() {
-    let Some(node) = shared("a_denied_configuration_is_one_that_redis_ends_at") else { return };
+fn config_that_crashes_a_real_redis_is_denied() {
+    let Some(node) = shared("config_that_crashes_a_real_redis_is_denied") else { return };
     let cluster = &node.cluster;
     let without = cluster.namespace("proof-typed-wrong");
     cluster.apply(&without, TYPED_WRONG);

@@ -36,8 +36,8 @@ fn raised_requests_cost_a_replica_under_a_tight_quota() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_rollout_through_plimsoll_keeps_its_replicas() {
-    let Some(node) = shared("a_rollout_through_plimsoll_keeps_its_replicas") else { return };
+fn rollout_under_a_tight_quota_keeps_its_requests_and_replicas() {
+    let Some(node) = shared("rollout_under_a_tight_quota_keeps_its_requests_and_replicas") else { return };
     let namespace = start(node, "quota-through");
     guard(node).cover(&namespace);
     let ran = node.cluster.kubectl(&["rollout", "restart", "sts/cache", "-n", &namespace], "");

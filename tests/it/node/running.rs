@@ -27,8 +27,8 @@ fn said(node: &Node, namespace: &str, more: &[&str]) -> Vec<String> {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn running_pods_are_asked_and_their_limits_hold() {
-    let Some(node) = shared("running_pods_are_asked_and_their_limits_hold") else { return };
+fn live_audit_reports_maxmemory_drift_and_in_place_resize() {
+    let Some(node) = shared("live_audit_reports_maxmemory_drift_and_in_place_resize") else { return };
     let namespace = node.cluster.namespace("running");
     let cache = CACHE.replace("args: [", "args: [--maxmemory, 96mb, ");
     node.cluster.apply(&namespace, &cache);
@@ -57,8 +57,8 @@ fn running_pods_are_asked_and_their_limits_hold() {
 /// The rights that `generate rbac --live` prints are enough, and without the flag it prints none to reach a Pod.
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn it_takes_a_right_of_its_own() {
-    let Some(node) = shared("it_takes_a_right_of_its_own") else { return };
+fn live_audit_needs_the_live_rbac_permissions() {
+    let Some(node) = shared("live_audit_needs_the_live_rbac_permissions") else { return };
     let namespace = node.cluster.namespace("running-rights");
     node.cluster.apply(&namespace, CACHE);
     node.await_pod_ready(&namespace, "cache-0");
@@ -77,8 +77,8 @@ fn it_takes_a_right_of_its_own() {
 /// The node has no image of Bitnami's, so only the template names one: under `OnDelete` the Pod stays as it is.
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named() {
-    let Some(node) = shared("a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named") else { return };
+fn live_audit_uses_the_bitnami_port_variable_and_reports_a_closed_port() {
+    let Some(node) = shared("live_audit_uses_the_bitnami_port_variable_and_reports_a_closed_port") else { return };
     let namespace = node.cluster.namespace("running-ports");
     let cache = CACHE
         .replace("args: [", "args: [--port, '6380', ")
@@ -138,8 +138,8 @@ fn a_watch_reports_the_pod_that_nears_its_limit() {
 /// Held against what the kubelet says itself.
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn an_audit_knows_the_memory_of_the_node() {
-    let Some(node) = shared("an_audit_knows_the_memory_of_the_node") else { return };
+fn audit_reports_allocatable_node_memory() {
+    let Some(node) = shared("audit_reports_allocatable_node_memory") else { return };
     let ran = plimsoll(node, &["audit", "-A", "-o", "json", "--no-exit-codes"]);
     let report: Value = serde_json::from_str(&ran.stdout).unwrap_or_else(|_| panic!("{}", ran.stderr));
     let seen = node.cluster.get("node", "default", "node");

@@ -14,7 +14,7 @@ fn purposes_in(repository: &Repository) -> Vec<String> {
 }
 
 #[test]
-fn the_strictest_declaration_holds() {
+fn strictest_declared_purpose_wins() {
     let policy = policy_file("purpose-store", &only("baseline", &[], "ruleset: '0.4'\npurpose: store"));
     let command = format!("check - -o json --policy {policy}");
     let mut workload = declared("cache", server(""));
@@ -24,7 +24,7 @@ fn the_strictest_declaration_holds() {
 }
 
 #[test]
-fn a_misspelt_purpose_gets_the_three_right_ones() {
+fn misspelt_purpose_error_lists_the_valid_values() {
     let release = json!({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "a"}});
     let policy = policy_file("purpose-misspelt", &only("baseline", &[], "purpose: qeue"));
     for message in [
@@ -63,7 +63,7 @@ fn fix_writes_the_settings_and_a_deployers_purpose_as_annotations() {
 }
 
 #[test]
-fn an_annotation_that_an_operator_copies_to_its_pods_is_unsafe() {
+fn purpose_annotation_fix_is_unsafe_if_the_operator_copies_it_to_pods() {
     let failover = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover",
         "metadata": {"name": "a"}, "spec": {"redis": {"replicas": 3}}});
     let opstree = json!({"apiVersion": "redis.redis.opstreelabs.in/v1beta2", "kind": "Redis",
@@ -107,7 +107,7 @@ fn a_release_gets_the_annotation_through_its_values() {
 }
 
 #[test]
-fn a_misspelt_purpose_gets_nothing_that_drops_data() {
+fn misspelt_purpose_gets_maxmemory_but_no_eviction_policy() {
     for (purpose, evicts) in [("cache", true), ("qeue", false)] {
         let fixed = run("fix - --ruleset 0.4 --profile cache", &[declared(purpose, server(""))]).out;
         assert!(fixed.contains("768mb"), "{fixed}");
@@ -135,7 +135,7 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
 }
 
 #[test]
-fn fix_says_when_the_ruleset_ignores_a_purpose() {
+fn fix_warns_when_the_ruleset_ignores_a_purpose() {
     const NOTE: &str = "declared purposes change no value yet; name ruleset 0.4";
     let queue = [declared("queue", server(""))];
     assert!(run("fix -", &queue).err.contains(NOTE));

@@ -39,7 +39,7 @@ fn the_purpose_chooses_the_eviction_under_every_profile() {
 }
 
 #[test]
-fn a_written_policy_and_a_policys_own_default_stay() {
+fn explicit_eviction_policy_and_policy_default_override_the_purpose() {
     assert!(!fixed("--ruleset 0.4", &declared("cache", server("--maxmemory-policy noeviction"))).contains("allkeys"));
     let rule = "maxmemory-policy-missing: {action: mutate, params: {default: allkeys-lfu}}";
     let text = only("baseline", &["cache-never-evicts", "maxmemory-policy-missing"], "ruleset: '0.4'");
@@ -59,7 +59,7 @@ fn eviction_is_unsafe_for_argo_cd() {
 }
 
 #[test]
-fn no_safe_fix_wakes_the_eviction_of_a_queue() {
+fn safe_fixes_never_activate_eviction_on_a_queue() {
     let mut broker = fixture("policy-wakes").remove(0);
     assert_eq!(fixed("--ruleset 0.4", &broker), arguments(&broker));
     let repaired = fixed("--ruleset 0.4 --unsafe", &broker);
@@ -73,7 +73,7 @@ fn no_safe_fix_wakes_the_eviction_of_a_queue() {
 }
 
 #[test]
-fn a_cache_hears_nothing_of_durability_but_keeps_its_denials() {
+fn cache_gets_no_durability_warnings_but_keeps_its_denials() {
     let unsaved = server("--save ''");
     assert!(finding(&check("production", std::slice::from_ref(&unsaved)), "persistence-off").is_object());
     assert!(finding(&check("production", &[declared("cache", unsaved)]), "persistence-off").is_null());
@@ -83,7 +83,7 @@ fn a_cache_hears_nothing_of_durability_but_keeps_its_denials() {
 }
 
 #[test]
-fn a_queue_is_never_steered_into_losing_jobs() {
+fn queue_advice_never_suggests_eviction_or_disabling_persistence() {
     for profile in ["baseline", "production"] {
         let report = check(profile, &fixture("queue"));
         assert!(advice(&report, "queue-not-durable").starts_with("if it is deployed, first drain the queue"));
@@ -103,7 +103,7 @@ fn a_queue_is_never_steered_into_losing_jobs() {
 }
 
 #[test]
-fn resilient_judges_a_written_maxmemory_by_its_own_line() {
+fn resilient_profile_checks_explicit_maxmemory_against_its_own_threshold() {
     let objects = fixture("resilient-silent");
     let message = finding(&check("resilient", &objects), "maxmemory-above-ratio")["message"].to_string();
     assert!(message.contains("768mb") && message.contains("481mb"), "{message}");
@@ -125,7 +125,7 @@ fn only_resilient_or_a_policy_limits_subscribers() {
 }
 
 #[test]
-fn a_written_noeviction_keeps_the_snapshots() {
+fn explicit_noeviction_keeps_snapshots_enabled_from_ruleset_0_4() {
     let workload = server("--maxmemory-policy noeviction");
     assert!(fixed("--ruleset 0.3", &workload).contains("--save"));
     assert!(!fixed("--ruleset 0.4 --unsafe", &workload).contains("--save"));
@@ -166,7 +166,7 @@ fn sizes_for_a_purpose_need_no_fix_under_their_profile() {
 }
 
 #[test]
-fn a_first_maxmemory_for_argo_cd_names_its_revoked_tokens() {
+fn maxmemory_fix_for_argo_cd_warns_about_revoked_tokens() {
     let argo = labelled("argocd-redis-ha", server("--save '' --maxmemory 0 --maxmemory-policy volatile-lru"));
     let other = labelled("shop", argo.clone());
     for (workload, is_named) in [(declared("cache", argo.clone()), true), (argo, true), (other, false)] {

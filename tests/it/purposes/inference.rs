@@ -16,7 +16,7 @@ fn with_sidekiq(server: Value) -> [Value; 3] {
 }
 
 #[test]
-fn a_client_tells_the_purpose_of_the_server_that_it_names() {
+fn purpose_is_inferred_from_clients_that_reference_the_server() {
     for (image, command, variables, expected) in [
         ("shop", "", "CELERY_BROKER_URL=redis://redis/0", "queue client"),
         ("shop", "", "REDIS_HOST=redis CELERY_BROKER_URL=redis://$(REDIS_HOST)", "queue client"),
@@ -54,7 +54,7 @@ fn a_client_tells_the_purpose_of_the_server_that_it_names() {
 }
 
 #[test]
-fn a_cache_is_inferred_only_for_a_server_of_its_own_and_gets_no_eviction() {
+fn cache_is_inferred_only_for_a_dedicated_server_and_gets_no_eviction() {
     let searxng =
         client("search", "image: searxng/searxng, env: [{name: SEARXNG_VALKEY_URL, value: 'valkey://redis'}]");
     let shared = [server(""), headless_service("redis"), searxng];
@@ -67,7 +67,7 @@ fn a_cache_is_inferred_only_for_a_server_of_its_own_and_gets_no_eviction() {
 }
 
 #[test]
-fn the_strictest_sign_wins_and_a_declaration_wins_over_it() {
+fn strictest_inferred_purpose_wins_unless_a_purpose_is_declared() {
     let argo = labelled("argocd-redis", server(""));
     assert_eq!(purposes(&check("baseline", std::slice::from_ref(&argo))), ["cache labels"]);
     assert_eq!(purposes(&check("baseline", &with_sidekiq(argo))), ["queue client"]);
@@ -77,7 +77,7 @@ fn the_strictest_sign_wins_and_a_declaration_wins_over_it() {
 }
 
 #[test]
-fn a_client_means_the_nearest_service_of_a_name() {
+fn client_host_resolves_to_the_nearest_service_with_that_name() {
     let with_worker = to_yaml(&with_sidekiq(server("")));
     let alone = to_yaml(&[server(""), headless_service("redis")]);
     let repository =
@@ -99,7 +99,7 @@ fn a_client_may_be_in_another_overlay() {
 }
 
 #[test]
-fn a_release_is_a_client_without_its_chart() {
+fn purpose_is_inferred_from_helm_release_values_without_the_chart() {
     for (values, expected) in [
         (json!({"redis": {"host": "redis"}}), "queue client"),
         (json!({"redis": {"host": "other", "cache": {"host": "redis"}}}), "none"),
@@ -132,7 +132,7 @@ fn an_inferred_purpose_never_denies() {
 }
 
 #[test]
-fn every_output_names_the_sign() {
+fn every_output_shows_the_evidence_for_an_inferred_purpose() {
     let objects = with_sidekiq(server("")).map(|object| in_namespace(object, "shop"));
     let report = check("baseline", &objects);
     conforms(&report, "check.schema.json");
@@ -149,7 +149,7 @@ fn every_output_names_the_sign() {
 }
 
 #[test]
-fn a_policy_that_the_application_ships_is_info_unless_others_share_the_server() {
+fn application_default_eviction_policy_is_info_unless_the_server_is_shared() {
     let sentry = |policy: &str| labelled("sentry", server(&format!("--maxmemory 700mb --maxmemory-policy {policy}")));
     let severity = |objects: &[Value]| finding(&check("production", objects), "eviction-drops-data")["severity"].take();
     assert_eq!(severity(&[sentry("volatile-lru")]), "info");
@@ -159,7 +159,7 @@ fn a_policy_that_the_application_ships_is_info_unless_others_share_the_server() 
 }
 
 #[test]
-fn a_file_systems_metadata_needs_files_under_every_profile_and_is_never_denied() {
+fn juicefs_without_persistence_is_a_warning_under_every_profile() {
     let juicefs = labelled("juicefs", server("--save ''"));
     for profile in ["baseline", "cache", "production", "resilient"] {
         for object in [juicefs.clone(), declared("store", juicefs.clone())] {

@@ -62,7 +62,7 @@ fn a_server_whose_purpose_stays_unknown_gets_its_maxmemory() {
 }
 
 #[test]
-fn proxies_may_name_each_other_and_the_service_of_one_pod() {
+fn purpose_is_inferred_through_cyclic_proxies_and_a_single_pod_service() {
     let objects = [
         evicting_server(),
         vec![service("first", &json!({"statefulset.kubernetes.io/pod-name": "redis-0"}))],

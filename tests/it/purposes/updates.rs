@@ -24,7 +24,7 @@ fn with_image(image: &str, mut workload: Value) -> Value {
 }
 
 #[test]
-fn a_cache_gets_its_eviction_at_the_next_rollout_and_can_go_back() {
+fn declared_cache_gets_eviction_at_the_next_rollout_and_loses_it_on_rollback() {
     let mut namespace = namespace("baseline");
     let cache = declared("cache", server(""));
     let (created, _) = namespace.apply(&server(""), None);
@@ -53,7 +53,7 @@ fn declaring_a_running_queue_is_not_denied_and_ends_its_eviction_at_the_next_rol
 }
 
 #[test]
-fn a_purpose_neither_gives_nor_takes_the_maxmemory_of_a_running_server() {
+fn declaring_a_purpose_neither_adds_nor_removes_maxmemory_on_update() {
     let mut namespace = namespace("baseline");
     let cache = with_image("redis:7.4.9", declared("cache", server("")));
     assert_eq!(arguments(&namespace.apply(&cache, Some(&Arc::new(server("")))).0), "redis-server");
@@ -64,7 +64,7 @@ fn a_purpose_neither_gives_nor_takes_the_maxmemory_of_a_running_server() {
 }
 
 #[test]
-fn a_config_map_gets_no_maxmemory_that_wakes_the_eviction_of_a_queue() {
+fn config_map_gets_no_maxmemory_that_would_activate_eviction_on_a_queue() {
     for (purpose, is_bounded) in [("cache", true), ("queue", false)] {
         let mut namespace = namespace("baseline");
         namespace.policies = policies_with_only("baseline", &RULES, "ruleset: '0.4'\ndelivery: configmap");

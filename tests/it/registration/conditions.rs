@@ -73,7 +73,7 @@ fn outline(expression: &str) -> String {
 }
 
 #[test]
-fn a_reference_keeps_its_meaning_beside_any_operator() {
+fn condition_expansion_preserves_cel_operator_precedence() {
     let entries = r#"{either: {about: x, cel: "a || b"}, call: {about: x, cel: "f(')' || b)"}}"#;
     let conditions: Conditions = serde_saphyr::from_str(entries).unwrap();
     for (written, expanded) in [

@@ -24,7 +24,7 @@ fn read<T: DeserializeOwned>(file: &str) -> T {
 }
 
 #[test]
-fn the_configurations_are_up_to_date() {
+fn webhook_configurations_are_up_to_date() {
     let text = manifest::write(&read("webhooks.yaml"), &read("conditions.yaml"));
     for folder in ["deploy", "deploy/chart/files"] {
         assert_file_holds(&root().join(folder).join("manifests/webhooks.yaml"), &text);
@@ -32,7 +32,7 @@ fn the_configurations_are_up_to_date() {
 }
 
 #[test]
-fn the_page_is_up_to_date() {
+fn webhook_reference_page_is_up_to_date() {
     let file = root().join("docs/reference/webhooks.md");
     let page = fs::read_to_string(&file).unwrap();
     let (introduction, _) = page.split_once(MARKER).unwrap();

@@ -8,7 +8,7 @@ use crate::support::policy::only;
 use crate::support::releases::documents;
 
 #[test]
-fn an_exception_in_hours_ends_at_its_time() {
+fn exception_given_in_hours_expires_at_the_exact_second() {
     let policy = only("production", &["auth-missing"], "ruleset: '0.4'\nexceptions: {namespaces: [shop]}");
     let exception =
         read(file_of(RELEASE_0_5, "exception.yaml")).replace("metadata:\n", "metadata:\n  namespace: shop\n");

@@ -6,7 +6,7 @@ use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASES, file_o
 use crate::support::command::{piped, plimsoll};
 
 #[test]
-fn saved_findings_open_whole_in_every_format() {
+fn released_reports_load_without_loss_and_render_in_every_format() {
     for release in RELEASES {
         let file = file_of(release, "findings.json");
         let saved = read_json(&file);
@@ -23,7 +23,7 @@ fn saved_findings_open_whole_in_every_format() {
 }
 
 #[test]
-fn a_baseline_opens_whole() {
+fn released_baseline_loads_without_loss() {
     for release in [RELEASE_0_2, RELEASE_0_4] {
         let file = file_of(release, "repository/baseline.json");
         assert_contains(&plimsoll(&["report", &file, "-o", "json"]).json(), &read_json(&file), release);
@@ -31,7 +31,7 @@ fn a_baseline_opens_whole() {
 }
 
 #[test]
-fn an_audit_with_an_explained_incident_opens_whole() {
+fn released_audit_with_an_incident_loads_without_loss() {
     let file = file_of(RELEASE_0_5, "audit.json");
     assert_contains(&plimsoll(&["report", &file, "-o", "json"]).json(), &read_json(&file), RELEASE_0_5);
 }
@@ -94,7 +94,7 @@ fn a_damaged_report_of_the_first_release_is_refused() {
 }
 
 #[test]
-fn a_report_without_settings_claims_none_and_is_compared_without_a_warning() {
+fn report_without_settings_shows_none_and_diffs_without_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let new = folder.path().join("new.json").display().to_string();
     plimsoll(&["check", "tests/fixtures/fleet", "--ruleset=0.6", "-o", &format!("json={new}")]);

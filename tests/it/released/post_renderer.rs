@@ -5,22 +5,22 @@ use crate::support::command::piped;
 use crate::support::releases::documents;
 
 #[test]
-fn fix_prints_the_objects_of_0_3() {
+fn post_renderer_output_matches_release_0_3() {
     assert_prints_as_released(RELEASE_0_3, &[RELEASE_0_3], 7);
 }
 
 #[test]
-fn fix_prints_the_objects_of_0_4() {
+fn post_renderer_output_matches_release_0_4() {
     assert_prints_as_released(RELEASE_0_4, &[RELEASE_0_3, RELEASE_0_4], 5);
 }
 
 #[test]
-fn fix_prints_the_objects_of_0_5() {
+fn post_renderer_output_matches_release_0_5() {
     assert_prints_as_released(RELEASE_0_5, &[RELEASE_0_3, RELEASE_0_4, RELEASE_0_5], 2);
 }
 
 #[test]
-fn fix_prints_the_objects_of_0_6() {
+fn post_renderer_output_matches_release_0_6() {
     assert_prints_as_released(RELEASE_0_6, &[RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6], 4);
 }
 

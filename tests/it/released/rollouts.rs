@@ -28,7 +28,7 @@ fn a_stored_plan_gives_a_pod_the_same_values() {
 }
 
 #[test]
-fn why_names_the_values_that_a_pod_got_from_its_plan() {
+fn why_command_lists_the_values_that_a_pod_got_from_its_plan() {
     for name in ["args--sessions", "env--flags", "overlay--ledger-master", "script--branches"] {
         let answer = piped(&["why", "-"], read(file_of(RELEASE_0_3, &format!("pods/{name}--planned.json"))));
         assert!(answer.out.contains("container redis: maxmemory = "), "{name}: {}{}", answer.out, answer.err);
@@ -48,7 +48,7 @@ fn roll_out_adopted(limit: &str) -> Value {
 }
 
 #[test]
-fn an_adopted_workload_gets_a_maxmemory_that_holds_its_measured_data() {
+fn adopted_workload_gets_maxmemory_only_if_its_measured_data_fits() {
     assert_eq!(roll_out_adopted("128Mi"), json!(["redis-server", "--maxmemory", "96mb"]));
     assert_eq!(roll_out_adopted("64Mi"), json!(["redis-server"]));
 }

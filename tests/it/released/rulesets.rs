@@ -72,42 +72,42 @@ fn assert_runs_as_released(release: &str, ruleset: Option<&str>, count: usize) {
 }
 
 #[test]
-fn without_a_ruleset() {
+fn actions_and_exit_codes_match_releases_without_a_ruleset() {
     assert_runs_as_released(RELEASE_0_3, None, 25);
     assert_runs_as_released(RELEASE_0_4, None, 2);
 }
 
 #[test]
-fn under_0_1() {
+fn actions_and_exit_codes_match_releases_under_ruleset_0_1() {
     assert_runs_as_released(RELEASE_0_3, Some("0.1"), 25);
     assert_runs_as_released(RELEASE_0_4, Some("0.1"), 2);
 }
 
 #[test]
-fn under_0_2() {
+fn actions_and_exit_codes_match_releases_under_ruleset_0_2() {
     assert_runs_as_released(RELEASE_0_3, Some("0.2"), 25);
     assert_runs_as_released(RELEASE_0_4, Some("0.2"), 2);
 }
 
 #[test]
-fn under_0_3() {
+fn actions_and_exit_codes_match_releases_under_ruleset_0_3() {
     assert_runs_as_released(RELEASE_0_3, Some("0.3"), 25);
     assert_runs_as_released(RELEASE_0_4, Some("0.3"), 21);
 }
 
 #[test]
-fn under_0_4() {
+fn actions_and_exit_codes_match_releases_under_ruleset_0_4() {
     assert_runs_as_released(RELEASE_0_4, Some("0.4"), 28);
     assert_runs_as_released(RELEASE_0_5, Some("0.4"), 2);
     assert_runs_as_released(RELEASE_0_6, Some("0.4"), 7);
 }
 
 #[test]
-fn under_0_5_which_is_no_ruleset() {
+fn actions_and_exit_codes_match_releases_under_nonexistent_ruleset_0_5() {
     assert_runs_as_released(RELEASE_0_5, Some("0.5"), 2);
 }
 
 #[test]
-fn under_0_6() {
+fn actions_and_exit_codes_match_releases_under_ruleset_0_6() {
     assert_runs_as_released(RELEASE_0_6, Some("0.6"), 16);
 }

@@ -27,7 +27,7 @@ fn copy_folder(from: &Path, to: &Path) {
 
 /// Without any one of the keys, one of the recorded runs has another result.
 #[test]
-fn every_key_of_the_settings_keeps_its_effect_and_the_baseline_accepts_the_same() {
+fn released_settings_and_baselines_keep_their_effect() {
     assert_runs_as_released(RELEASE_0_2, 6);
     assert_runs_as_released(RELEASE_0_4, 2);
     assert_runs_as_released(RELEASE_0_6, 3);

@@ -210,12 +210,12 @@ fn assert_manifest_restarts_nothing(stored: &Stored) {
 }
 
 #[test]
-fn a_stored_mark_opens_whole() {
+fn released_mark_round_trips_without_loss() {
     own_objects().iter().for_each(assert_mark_opens_whole);
 }
 
 #[test]
-fn a_stored_object_applied_alone_restarts_nothing() {
+fn reapplying_a_stored_object_alone_causes_no_restart() {
     distinct(own_objects()).iter().for_each(assert_alone_restarts_nothing);
 }
 
@@ -244,14 +244,14 @@ fn the_output_of_fix_restarts_no_server_that_0_5_adopted() {
 }
 
 #[test]
-fn the_mark_of_a_public_chart_opens_whole() {
-    let Some(objects) = shared_objects("the_mark_of_a_public_chart_opens_whole") else { return };
+fn released_mark_of_a_public_chart_round_trips_without_loss() {
+    let Some(objects) = shared_objects("released_mark_of_a_public_chart_round_trips_without_loss") else { return };
     objects.iter().for_each(assert_mark_opens_whole);
 }
 
 #[test]
-fn a_public_chart_applied_alone_restarts_nothing() {
-    let Some(objects) = shared_objects("a_public_chart_applied_alone_restarts_nothing") else { return };
+fn reapplying_a_stored_public_chart_object_alone_causes_no_restart() {
+    let Some(objects) = shared_objects("reapplying_a_stored_public_chart_object_alone_causes_no_restart") else { return };
     objects.iter().for_each(assert_alone_restarts_nothing);
 }
 

@@ -72,7 +72,7 @@ fn answer(rule: &RuleInfo, profile: &str) -> String {
 }
 
 #[test]
-fn the_commonest_answers_read_as_recorded() {
+fn output_for_the_most_common_findings_matches_the_snapshot() {
     let mut text = String::new();
     for id in COMMONEST {
         let rule = rules::entry(id).unwrap().info;

@@ -57,13 +57,13 @@ fn a_newer_fact_warns_and_fails_no_run_until_its_ruleset_is_named() {
 }
 
 #[test]
-fn an_older_flaw_counts_as_before_beside_a_newer_one() {
+fn older_cve_is_still_denied_when_a_newer_cve_also_applies() {
     let answer = check(&pod("redis:7.4.8"), "image-known-rce", "0.2");
     assert_eq!((answer.code, &find(&answer, "image-known-rce").unwrap()["action"]), (13, &Value::from("deny")));
 }
 
 #[test]
-fn the_advised_field_of_an_operator_ends_the_finding() {
+fn suggested_operator_field_resolves_the_finding() {
     for (resource, fields, rule) in [
         (CLUSTER, "storage: {nodeConfVolume: true}", "cluster-loses-peers"),
         (VALKEY, "replicas: 1, scheduling: {node: {spread: {shard: {mode: Preferred}}}}", "spread-missing"),
@@ -74,7 +74,7 @@ fn the_advised_field_of_an_operator_ends_the_finding() {
 }
 
 #[test]
-fn a_line_of_redis_7_is_refused_only_where_the_image_is_known_to_be_older() {
+fn redis_7_directive_is_rejected_only_for_a_known_older_image() {
     let rule = "operator-refuses-resource";
     for (fields, is_refused) in [
         ("engine: Redis, redis: {customConfig: ['maxmemory-clients 5%']}", false),
@@ -90,13 +90,13 @@ fn a_line_of_redis_7_is_refused_only_where_the_image_is_known_to_be_older() {
 }
 
 #[test]
-fn clients_of_a_cluster_are_told_its_port() {
+fn inspect_shows_the_custom_port_of_a_cluster() {
     let answer = piped(&["inspect", "-"], CLUSTER.replace("FIELDS", "port: 6380"));
     assert!(answer.out.contains("cart-leader-headless:6380") && !answer.out.contains(":6379"), "{}", answer.out);
 }
 
 #[test]
-fn of_several_default_classes_the_newest_counts() {
+fn newest_default_storage_class_is_used() {
     let set = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: a}, spec: {template: {spec: {containers: [{name: redis, \
                image: 'redis:7.4.11', volumeMounts: [{name: data, mountPath: /data}]}]}}, volumeClaimTemplates: [{metadata: \
                {name: data}, spec: {}}]}}";
@@ -115,7 +115,7 @@ fn of_several_default_classes_the_newest_counts() {
 }
 
 #[test]
-fn a_flaw_of_one_line_or_of_a_cluster_spares_other_servers() {
+fn cve_is_reported_only_for_affected_versions_and_cluster_modes() {
     let rule = "image-known-rce";
     for (tag, cluster, flaw) in [
         ("9.1.1", "no", Some("CVE-2026-136155")),

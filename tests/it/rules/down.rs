@@ -93,7 +93,7 @@ fn each_fault_is_found_and_fails_a_run_only_under_its_ruleset() {
 }
 
 #[test]
-fn a_file_that_may_be_there_is_no_finding() {
+fn file_that_may_exist_is_not_reported_as_missing() {
     let name = "start/logfile-folder-missing";
     for image in ["example.com/shop/redis:8.2.9", "redis:with-logs", "redis/redis-stack-server:7.4.0-v3"] {
         passes(name, &[("redis:8.2.9", image)]);
@@ -122,14 +122,14 @@ fn a_file_that_may_be_there_is_no_finding() {
 }
 
 #[test]
-fn a_patch_is_not_taken_for_a_whole_workload() {
+fn partial_manifest_gets_no_startup_findings() {
     for name in ["start/mount-without-volume", "start/logfile-folder-missing", "start/pod-security-restricted"] {
         passes(name, &[("    metadata: {labels: {app: queue}}\n", "")]);
     }
 }
 
 #[test]
-fn commands_and_probes_need_their_programs() {
+fn missing_program_in_a_command_or_probe_is_reported() {
     let name = "start/harmless";
     finds(name, &[(ARGS, "command: [valkey-server]")], "has valkey-server");
     finds(name, &[(ARGS, "command: [sh, -c, 'cd /data; exec /usr/bin/redis-server']")], "has /usr/bin/redis-server");
@@ -162,7 +162,7 @@ fn commands_and_probes_need_their_programs() {
 }
 
 #[test]
-fn an_init_container_is_root_by_its_user_or_a_known_image() {
+fn root_init_container_is_detected_by_run_as_user_or_a_known_image() {
     let name = "start/init-container-as-root";
     let image = r#"image: "redis:8.2.9""#;
     finds(name, &[(image, "image: busybox")], "init container prepare");
@@ -172,7 +172,7 @@ fn an_init_container_is_root_by_its_user_or_a_known_image() {
 }
 
 #[test]
-fn an_init_container_that_always_fails_stops_the_pod() {
+fn init_container_that_always_fails_is_reported() {
     let name = "start/harmless";
     let with_init = |fields: &str| {
         let mounts = "volumeMounts: [{name: config, mountPath: /config}]";
@@ -198,7 +198,7 @@ fn an_init_container_that_always_fails_stops_the_pod() {
 }
 
 #[test]
-fn a_key_is_missing_only_if_nothing_else_fills_the_object() {
+fn missing_key_is_reported_only_if_nothing_else_populates_the_object() {
     let name = "start/secret-key-misnamed";
     passes(name, &[("key: password}", "key: password, optional: true}")]);
     passes(name, &[("{redis-password: change-me}", "{}")]);
@@ -224,7 +224,7 @@ fn a_key_is_missing_only_if_nothing_else_fills_the_object() {
 }
 
 #[test]
-fn nothing_of_a_secret_is_printed_and_only_check_reads_it() {
+fn secret_contents_are_never_printed_and_audit_ignores_them() {
     for name in ["start/secret-key-misnamed", "start/password-ends-in-newline"] {
         let manifests = outage(name, &[]);
         for format in ["text", "json", "sarif", "html"] {
@@ -271,7 +271,7 @@ fn flux_may_fill_in_a_password_from_a_secret() {
 }
 
 #[test]
-fn a_service_may_select_labels_and_pods_that_come_later() {
+fn service_selector_that_may_match_later_is_not_reported() {
     let name = "clients/selector-matches-nothing";
     finds(name, &[("app: cache, tier: data", "app: redis")], "its label app");
     for label in ["role: master", "rollouts-pod-template-hash: a1", "tier: '${TIER}'"] {
@@ -293,7 +293,7 @@ fn a_service_may_select_labels_and_pods_that_come_later() {
 }
 
 #[test]
-fn a_clients_port_is_that_of_the_setting_in_force() {
+fn client_port_is_read_from_the_effective_setting() {
     let name = "clients/client-wrong-port";
     passes(name, &[("name: redis, port: 6379}", "name: redis, port: 6380, targetPort: 6379}")]);
     passes(name, &[("REDIS_PORT", "PORT")]);

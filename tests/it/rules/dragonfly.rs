@@ -107,7 +107,7 @@ fn a_resource_and_a_statefulset_get_the_same_findings() {
 }
 
 #[test]
-fn the_operators_fields_give_a_password_and_a_service() {
+fn operator_auth_tls_and_service_fields_are_checked() {
     const PASSWORD: &str = "env: null, authentication: {passwordFromSecret: {name: a, key: b}}";
     finds(&[resource(PASSWORD)], &[]);
     finds(&[resource("env: null")], &["spec.authentication.passwordFromSecret"]);
@@ -124,7 +124,7 @@ fn the_operators_fields_give_a_password_and_a_service() {
 }
 
 #[test]
-fn flags_come_from_files_and_are_unknown_where_they_are_hidden() {
+fn flags_are_read_from_a_flagfile_and_unknown_if_unreadable() {
     let reading = set("env: null, args: [--flagfile=/etc/f/flags], volumeMounts: [{name: flags, mountPath: /etc/f}]");
     let file = json!({
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "flags", "namespace": "shop"},
@@ -137,7 +137,7 @@ fn flags_come_from_files_and_are_unknown_where_they_are_hidden() {
 }
 
 #[test]
-fn probes_are_judged_and_the_charts_values_are_named() {
+fn probes_are_checked_and_advice_names_the_helm_values() {
     finds(&[set("readinessProbe: null")], &["low dragonfly-probe-unfit", "no readinessProbe"]);
     let mut loading = set("livenessProbe: {exec: {command: [sh, -c, redis-cli ping | grep PONG]}, timeoutSeconds: 5}");
     finds(std::slice::from_ref(&loading), &[]);
@@ -155,7 +155,7 @@ fn probes_are_judged_and_the_charts_values_are_named() {
 }
 
 #[test]
-fn operators_clients_and_namesakes_are_no_servers() {
+fn operators_clients_and_similarly_named_images_are_not_detected_as_servers() {
     for fields in [
         "image: 'ghcr.io/dragonflydb/operator:v1.6.1', args: [--leader-elect]",
         "image: 'ghcr.io/dragonflydb/dragonfly-operator:v1.6.1', args: [--leader-elect]",
@@ -258,7 +258,7 @@ fn a_running_dragonfly_gets_no_findings_of_redis() {
 }
 
 #[test]
-fn values_that_its_validators_refuse_are_found() {
+fn flag_values_that_dragonfly_rejects_are_reported() {
     for (refused, accepted, words) in [
         ("--notify_keyspace_events=KEA", "--notify_keyspace_events, Ex", "only the value Ex"),
         ("--cluster_mode=no", "--cluster_mode=", "neither yes nor emulated"),
@@ -280,7 +280,7 @@ fn values_that_its_validators_refuse_are_found() {
 }
 
 #[test]
-fn an_exit_is_certain_only_in_a_release_that_was_read() {
+fn invalid_flag_is_only_medium_severity_on_an_unknown_newer_version() {
     let newer = |flag: &str| {
         [resource(&format!("image: 'dragonflydb/dragonfly:v2.2.0', args: [--proactor_threads=2, {flag}]"))]
     };
@@ -312,7 +312,7 @@ fn unknown_variables_are_found_also_if_a_service_sets_them() {
 }
 
 #[test]
-fn the_operator_needs_one_place_for_snapshots() {
+fn operator_snapshots_need_exactly_one_destination() {
     finds(&[resource("snapshot: {cron: '0 * * * *'}")], &["high operator-refuses-resource", "spec.snapshot.cron"]);
     finds(&[resource("snapshot: {cron: '0 * * * *', dir: 's3://a'}")], &[]);
     finds(

@@ -124,7 +124,7 @@ fn said_of_update(rule: &RuleInfo, before: &Value, after: &Value) -> String {
 }
 
 #[test]
-fn every_rule_says_on_its_example_what_was_read_by_eye() {
+fn every_rule_example_matches_its_snapshot() {
     let mut settings = insta::Settings::new();
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
@@ -139,7 +139,7 @@ fn every_rule_says_on_its_example_what_was_read_by_eye() {
 }
 
 #[test]
-fn every_snapshot_is_of_a_rule() {
+fn every_snapshot_belongs_to_an_existing_rule() {
     let ids: Vec<String> = rules::all().iter().map(|rule| format!("{}.snap", rule.id)).collect();
     for entry in fs::read_dir(root().join(SNAPSHOTS)).unwrap() {
         let entry = entry.unwrap();

@@ -58,14 +58,14 @@ fn assert_expected(release: &Release, file: &str) {
 }
 
 #[test]
-fn our_releases_have_the_findings_that_were_read_by_eye() {
+fn fixture_releases_have_the_expected_findings() {
     for release in own_releases() {
         assert_expected(&release, &release.name);
     }
 }
 
 #[test]
-fn every_expectation_is_of_a_release() {
+fn every_expected_findings_file_belongs_to_an_existing_release() {
     let names: Vec<String> = own_releases().into_iter().map(|release| format!("{}.json", release.name)).collect();
     for entry in fs::read_dir(root().join("tests/it/rules/expected")).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
@@ -74,15 +74,15 @@ fn every_expectation_is_of_a_release() {
 }
 
 #[test]
-fn the_corpus_has_the_findings_that_were_read_by_eye() {
-    for release in corpus_releases("the_corpus_has_the_findings_that_were_read_by_eye") {
+fn corpus_releases_have_the_expected_findings() {
+    for release in corpus_releases("corpus_releases_have_the_expected_findings") {
         assert_expected(&release, &format!("corpus/{}", release.name));
     }
 }
 
 #[test]
-fn good_cases_have_nothing_of_medium_or_above() {
-    let cases = corpus_releases("good_cases_have_nothing_of_medium_or_above");
+fn good_cases_have_no_findings_of_medium_severity_or_above() {
+    let cases = corpus_releases("good_cases_have_no_findings_of_medium_severity_or_above");
     for case in cases.into_iter().filter(|case| case.name.ends_with("-good")) {
         let path = case.path.to_str().unwrap();
         // The registry has since withdrawn the image of the Bitnami release.
@@ -96,8 +96,8 @@ fn good_cases_have_nothing_of_medium_or_above() {
 }
 
 #[test]
-fn nothing_of_others_is_taken_for_redis() {
-    let Some(corpus) = corpus("nothing_of_others_is_taken_for_redis") else { return };
+fn non_redis_workloads_are_not_detected_as_redis() {
+    let Some(corpus) = corpus("non_redis_workloads_are_not_detected_as_redis") else { return };
     let mut files: Vec<_> = fs::read_dir(root().join(corpus.join("not-redis"))).unwrap().collect();
     files.sort_by_key(|file| file.as_ref().unwrap().file_name());
     assert_eq!(files.len(), 28);

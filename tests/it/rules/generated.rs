@@ -34,7 +34,7 @@ fn the_pages_of_rules_are_up_to_date() {
 
 /// `plimsoll generate crds` prints the files of deploy/crds, one document each.
 #[test]
-fn the_definitions_in_deploy_are_up_to_date() {
+fn crds_in_deploy_are_up_to_date() {
     let printed = plimsoll(&["generate", "crds"]).out;
     let documents: Vec<&str> = printed.split("---\n").skip(1).collect();
     let definitions = custom_resource_definitions();
@@ -49,7 +49,7 @@ fn the_definitions_in_deploy_are_up_to_date() {
 
 /// A chart can read only its own folder.
 #[test]
-fn the_copies_in_the_chart_are_up_to_date() {
+fn manifest_copies_in_the_chart_are_up_to_date() {
     for file in ["manifests/rbac.yaml", "audit/rbac.yaml", "plan/policy.yaml", "reports/openreports.yaml"] {
         let original = fs::read_to_string(root().join("deploy").join(file)).unwrap();
         assert_file_holds(&root().join("deploy/chart/files").join(file), &original);

@@ -76,7 +76,7 @@ fn explain_shows_the_lines_that_fix_prints() {
 }
 
 #[test]
-fn lines_that_restart_a_server_without_files_say_so_first() {
+fn suggested_lines_warn_of_data_loss_on_restart_except_for_a_cache() {
     for (purpose, is_warned) in [("store", true), ("cache", false)] {
         let pod = format!(
             "apiVersion: v1\nkind: Pod\nmetadata: {{name: a, annotations: {{plimsoll.dev/purpose: {purpose}}}}}\n\
@@ -97,7 +97,7 @@ fn print_decision(files: &[(&str, &str)], rule: &str) -> String {
 }
 
 #[test]
-fn a_password_under_sentinels_needs_a_planned_stop_and_has_no_lines() {
+fn password_advice_for_sentinels_asks_for_a_planned_stop_and_prints_no_yaml() {
     for shape in ["lookup", "sentinel", "sidecars"] {
         let manifest = fs::read_to_string(root().join(format!("tests/node/rehearsals/{shape}.yaml"))).unwrap();
         let printed = print_decision(&[("redis.yaml", &manifest)], "auth-missing");
@@ -111,7 +111,7 @@ fn a_password_under_sentinels_needs_a_planned_stop_and_has_no_lines() {
 }
 
 #[test]
-fn check_fails_for_sentinels_that_look_up_a_master_with_a_password() {
+fn sentinels_that_look_up_a_protected_master_without_auth_pass_are_reported() {
     let manifest = fs::read_to_string(root().join("tests/node/rehearsals/lookup.yaml")).unwrap();
     let lacking = manifest.replace("[/conf/redis.conf]", "[/conf/redis.conf, --requirepass, a, --masterauth, a]");
     let given = lacking.replace("echo \"port 5000\"", "printf 'port 5000\\nsentinel auth-pass main a\\n'");
@@ -122,7 +122,7 @@ fn check_fails_for_sentinels_that_look_up_a_master_with_a_password() {
 }
 
 #[test]
-fn the_exporter_is_admitted_where_its_server_is() {
+fn suggested_exporter_has_resources_and_passes_restricted_pod_security() {
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("redis.yaml", RESTRICTED)]);
     let lines: Value = serde_saphyr::from_str(&list_lines(&repository, "exporter-missing").join("\n")).unwrap();
     let exporter = &lines["containers"][0];
@@ -155,7 +155,7 @@ spec:
 "#;
 
 #[test]
-fn a_chart_whose_sentinels_lack_their_secret_and_a_hook_says_so() {
+fn chart_advice_covers_a_missing_sentinel_secret_and_pre_stop_hook() {
     let settings = format!("{SETTINGS}[[chart]]\npath = \"chart\"\nvalues = [\"values.yaml\"]\n");
     let files = [
         ("plimsoll.toml", settings.as_str()),

@@ -57,7 +57,7 @@ fn a_client_that_may_have_the_password_passes() {
 }
 
 #[test]
-fn an_id_from_a_checksum_hides_no_missing_auth_pass() {
+fn missing_auth_pass_is_reported_despite_a_computed_sentinel_id() {
     let sentinels = "
 apiVersion: apps/v1
 kind: StatefulSet
@@ -105,8 +105,8 @@ fn a_client_beside_a_release_needs_the_password() {
 }
 
 #[test]
-fn a_network_policy_counts_for_the_release_beside_it() {
-    let Some(repository) = release("a_network_policy_counts_for_the_release_beside_it") else { return };
+fn network_policy_in_the_same_directory_covers_a_release() {
+    let Some(repository) = release("network_policy_in_the_same_directory_covers_a_release") else { return };
     let count_with = |file: &str, namespace: &str, app: &str, rule: &str| {
         let spec = format!("{{podSelector: {{matchLabels: {{app: {app}}}}}, ingress: [{rule}]}}");
         let metadata = format!("{{name: jobs, namespace: {namespace}}}");

@@ -87,7 +87,7 @@ fn each_outage_is_found_and_fails_a_run_only_under_its_ruleset() {
 }
 
 #[test]
-fn a_later_finding_of_an_old_rule_is_denied_only_under_its_ruleset() {
+fn new_check_of_an_existing_rule_denies_only_under_its_ruleset() {
     const RULE: &str = "config-not-accepted";
     let named = policy_file("outage-named", &format!("{}    {RULE}: deny\n", only("production", &[RULE], "")));
     let older = set("jobs", 1, json!({"args": ["--maxmemory", "1Gi"]}));
@@ -102,7 +102,7 @@ fn a_later_finding_of_an_old_rule_is_denied_only_under_its_ruleset() {
 }
 
 #[test]
-fn tls_is_compared_with_the_port_that_is_called() {
+fn replication_tls_is_checked_against_the_target_port() {
     const NAME: &str = "sentinel-tls-without-tls-replication";
     let mended = ("    sentinel resolve", "    tls-replication yes\n    sentinel resolve");
     reports(LOGIN, &outage(NAME, &[]), &["watch"], "takes only TLS");
@@ -118,7 +118,7 @@ fn tls_is_compared_with_the_port_that_is_called() {
 }
 
 #[test]
-fn bitnamis_variables_count() {
+fn bitnami_tls_and_replication_variables_are_checked() {
     fn image(name: &str, variables: &str) -> Value {
         let pairs = variables.split(' ').filter_map(|variable| variable.split_once('='));
         let env: Vec<Value> =
@@ -141,7 +141,7 @@ fn bitnamis_variables_count() {
 }
 
 #[test]
-fn users_are_read_from_acl_files_and_never_named() {
+fn acl_users_are_read_from_acl_files_and_never_printed() {
     const NAME: &str = "default-user-off-no-masteruser";
     let in_file = ("    user default off", "    aclfile /conf/users.acl\n  users.acl: |\n    user default off");
     let follows =
@@ -158,7 +158,7 @@ fn users_are_read_from_acl_files_and_never_named() {
 }
 
 #[test]
-fn policies_add_up_on_the_way_to_the_master() {
+fn network_policy_rules_combine_to_decide_master_reachability() {
     const DNS: &str = "{ports: [{port: 53, protocol: UDP}]}";
     const PODS: &str = "{to: [{podSelector: {}}]}";
     fn with_egress(rules: &str) -> String {
@@ -214,7 +214,7 @@ fn a_master_in_another_namespace_passes_if_its_service_is_there() {
 }
 
 #[test]
-fn a_first_pod_may_get_ready_in_other_ways() {
+fn ordered_start_deadlock_is_reported_only_if_the_first_pod_cannot_get_ready() {
     const RULE: &str = "ordered-start-deadlocks";
     const NAME: &str = "ordered-start-waits-for-cluster";
     passes(RULE, &outage(NAME, &[("  replicas: 6", "  replicas: 6\n  podManagementPolicy: Parallel")]));
@@ -234,7 +234,7 @@ fn a_first_pod_may_get_ready_in_other_ways() {
 }
 
 #[test]
-fn only_an_entrypoint_that_changes_its_user_blindly_needs_capabilities() {
+fn dropped_capabilities_are_reported_only_if_the_entrypoint_must_switch_user() {
     const RULE: &str = "root-cannot-start";
     const NAME: &str = "root-without-capabilities";
     for edit in [
@@ -261,7 +261,7 @@ fn only_an_entrypoint_that_changes_its_user_blindly_needs_capabilities() {
 }
 
 #[test]
-fn a_server_may_be_stopped_in_other_ways_than_by_its_shell() {
+fn stop_signal_lost_skips_traps_hooks_disabled_saves_and_unknown_images() {
     const RULE: &str = "stop-signal-lost";
     for edit in [
         ("echo starting", "trap 'redis-cli shutdown' TERM"),
@@ -274,7 +274,7 @@ fn a_server_may_be_stopped_in_other_ways_than_by_its_shell() {
 }
 
 #[test]
-fn modules_are_loaded_by_the_images_start_or_by_name() {
+fn modules_not_loaded_is_reported_without_the_entrypoint_or_loadmodule() {
     const RULE: &str = "modules-not-loaded";
     const NAME: &str = "stack-command-drops-modules";
     for edit in [
@@ -306,7 +306,7 @@ fn bind_covers_the_family_of_a_single_stack_service() {
 }
 
 #[test]
-fn a_line_that_is_unseen_or_still_to_be_filled_in_makes_no_conflict() {
+fn unreadable_or_templated_directive_suppresses_config_conflicts() {
     for line in ["include /unseen.conf", "tls-auth-clients ${VERIFY}", "{{ .Values.more }}"] {
         let manifests = outage("tls-without-ca", &[("    port 0", format!("    port 0\n    {line}").as_str())]);
         passes("config-not-accepted", &manifests);

@@ -43,7 +43,7 @@ fn examples_fail_only_under_their_ruleset_and_fixed_ones_are_silent() {
 }
 
 #[test]
-fn a_foreign_value_is_named_only_if_the_server_lacks_what_it_asks_for() {
+fn ignored_helm_value_is_reported_only_if_the_server_lacks_that_setting() {
     let Some(repository) = repository("releases::foreign") else { return };
     for (values, expected) in [
         ("{persistence: {size: 8Gi}}", "high chart valkey ignores `persistence.size`, so the server has no claim"),
@@ -63,7 +63,7 @@ fn a_foreign_value_is_named_only_if_the_server_lacks_what_it_asks_for() {
 }
 
 #[test]
-fn values_beside_a_dependency_are_named_unless_they_are_for_something_else() {
+fn misplaced_subchart_values_are_reported_unless_used_by_something_else() {
     let Some(repository) = repository("releases::dependency") else { return };
     let dependency = "{name: valkey, alias: jobs, version: 0.11.0, repository: 'file://../charts/valkey-helm'}";
     repository
@@ -85,7 +85,7 @@ fn values_beside_a_dependency_are_named_unless_they_are_for_something_else() {
 }
 
 #[test]
-fn a_random_password_counts_only_where_a_sync_replaces_it() {
+fn random_password_is_reported_only_if_a_sync_regenerates_it() {
     let Some(repository) = repository("releases::random") else { return };
     repository.write("overlay/kustomization.yaml", "helmGlobals: {chartHome: ../charts}\nhelmCharts: [{name: cache}]");
     repository.write("charts/cache/values.yaml", "{}");

@@ -52,7 +52,7 @@ fn sentinels_may_monitor_the_service_of_one_pod() {
 }
 
 #[test]
-fn admission_says_nothing_of_a_master_whose_replicas_may_come_later() {
+fn admission_skips_min_replicas_unreachable_as_replicas_may_come_later() {
     let mut namespace = Namespace::with_only("production", &["min-replicas-unreachable"]);
     let [config_map, set, service] = <[Value; 3]>::try_from(documents(&case("min-replicas-unreachable"))).unwrap();
     namespace.snapshot.insert_object(Arc::new(config_map));
@@ -62,7 +62,7 @@ fn admission_says_nothing_of_a_master_whose_replicas_may_come_later() {
 }
 
 #[test]
-fn the_alias_names_the_rule_in_policies_and_annotations() {
+fn rule_alias_works_in_policies_and_annotations() {
     let manifests = case("statefulset-splits-data");
     let by_alias = only("production", &[], "").replace("servers-split-data: off", "deployment-splits-data: audit");
     let policy = policy_file("split-alias", &by_alias);

@@ -40,7 +40,7 @@ fn each_incident_gets_its_findings() {
 }
 
 #[test]
-fn an_operators_resource_gets_only_what_its_user_can_change() {
+fn custom_resource_gets_only_findings_that_its_user_can_fix() {
     let resource = "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: cart}, spec: {}}";
     let answer = piped(&["check", "-", "--profile", "production"], resource);
     assert!(answer.out.contains("spec.auth.secretPath"), "{}{}", answer.out, answer.err);
@@ -48,7 +48,7 @@ fn an_operators_resource_gets_only_what_its_user_can_change() {
 }
 
 #[test]
-fn no_output_shows_a_password_that_it_reports() {
+fn reported_plain_text_password_is_never_printed() {
     let manifest = std::fs::read_to_string(root().join(path_of("config-file-not-read"))).unwrap();
     let reading = "image: redis:7.2.4\n          args: [/usr/local/etc/redis/redis.conf, --masterauth, swordfish]\n          \
                    env:\n            - name: REDISCLI_AUTH\n              value: swordfish";

@@ -15,7 +15,7 @@ fn assert_quiet(file: &Path, profile: &str) {
 
 /// The first line of each file names its profile.
 #[test]
-fn our_own_setups_are_quiet() {
+fn well_run_fixtures_pass_check() {
     for entry in fs::read_dir(root().join("tests/fixtures/well-run")).unwrap() {
         let file = entry.unwrap().path();
         let text = fs::read_to_string(&file).unwrap();
@@ -25,8 +25,8 @@ fn our_own_setups_are_quiet() {
 }
 
 #[test]
-fn the_good_releases_of_the_corpus_are_quiet() {
-    let Some(corpus) = corpus("rules::well_run::the_good_releases_of_the_corpus_are_quiet") else { return };
+fn good_corpus_releases_pass_check_except_for_withdrawn_images() {
+    let Some(corpus) = corpus("rules::well_run::good_corpus_releases_pass_check_except_for_withdrawn_images") else { return };
     assert_quiet(&corpus.join("official-image-good/objects.yaml"), "baseline");
     // Docker Hub no longer serves the images that this chart names, however well it is set up.
     let chart = corpus.join("bitnami-redis-sentinel-good/objects.yaml");

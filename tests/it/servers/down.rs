@@ -67,7 +67,7 @@ fn probe_passes(program: &Path, word: &str, options: &str, password: &str) -> bo
 }
 
 #[test]
-fn a_password_is_reported_where_it_locks_a_real_probe_out() {
+fn password_mismatch_is_reported_where_a_real_probe_fails() {
     for (image, program) in images_and_servers("passwords") {
         for (word, options, password, passes) in [
             ("$REDISCLI_AUTH", "", "pw", true),

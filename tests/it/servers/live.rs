@@ -69,7 +69,7 @@ fn without_machine(mut answers: Value) -> Value {
 }
 
 #[test]
-fn the_answers_are_what_real_servers_say() {
+fn recorded_server_replies_match_real_servers() {
     if Command::new("python3").arg("--version").output().is_err() {
         return left_out(TEST, "no python3");
     }

@@ -66,7 +66,7 @@ pub(super) fn starts(program: &Path, conf: &str) -> bool {
 
 #[test]
 #[ignore = "long: starts each server 16 times"]
-fn conflicts_are_those_at_which_real_servers_exit() {
+fn config_conflicts_are_reported_where_real_servers_exit() {
     let files = write_files();
     for (image, program) in images_and_servers("conflicts") {
         for (directives, is_fatal) in [
@@ -228,7 +228,7 @@ fn replaces_shell(shell: &[&str], script: &str, file: &str) -> bool {
 
 #[test]
 #[ignore = "long: starts a server from 24 scripts"]
-fn the_stop_signal_is_lost_where_a_real_shell_stays() {
+fn stop_signal_lost_is_reported_where_a_real_shell_does_not_exec() {
     const TEST: &str = "shells that stay";
     if installed().is_none() || !Path::new("/etc/debian_version").exists() {
         return left_out(TEST, "it needs Debian's dash and redis-server");
@@ -264,7 +264,7 @@ fn the_stop_signal_is_lost_where_a_real_shell_stays() {
 }
 
 #[test]
-fn a_node_and_a_sentinel_that_are_alone_give_no_ok() {
+fn lone_cluster_node_and_lone_sentinel_fail_their_health_checks() {
     let Some((_, program)) = installed() else { return left_out("lone peers", "no redis-server is installed") };
     let node = Redis::start(&program, &format!("cluster-enabled yes\ncluster-port {}", free_port()));
     assert!(node.cli(&["cluster", "info"]).contains("cluster_state:fail"));

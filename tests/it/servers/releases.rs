@@ -21,7 +21,7 @@ fn of_rule<'a>(findings: &'a [Value], rule: &str) -> Vec<&'a Value> {
 }
 
 #[test]
-fn values_of_newer_servers_are_taken() {
+fn directive_values_of_newer_servers_are_accepted() {
     let findings = findings("values-of-newer-servers", "production");
     assert!(of_rule(&findings, "config-not-accepted").is_empty(), "{findings:#?}");
     let doubted: Vec<_> = of_rule(&findings, "unknown-fact");
@@ -47,7 +47,7 @@ fn a_directive_that_a_newer_release_may_have_is_a_warning() {
 
 /// Release 0.3 wrote no directive for such a server, and one that a Helm upgrade added would restart it.
 #[test]
-fn the_post_renderer_adds_no_directive_beside_one_of_a_newer_release() {
+fn post_renderer_leaves_a_config_with_a_newer_directive_unchanged() {
     let manifest = include_str!("../../fixtures/servers/newer-directive.yaml").replace("--maxmemory, 512mb, ", "");
     assert!(piped(&["check", "-"], manifest.as_str()).out.contains("maxmemory-missing"));
     let unlimited = manifest.replace("limits: {memory: 1Gi}", "limits: {}");
@@ -58,7 +58,7 @@ fn the_post_renderer_adds_no_directive_beside_one_of_a_newer_release() {
 }
 
 #[test]
-fn options_of_one_word_are_refused_by_7_0_2() {
+fn option_and_value_in_one_argument_are_rejected_on_7_0_2() {
     let findings = findings("one-word-options-7-0-2", "baseline");
     let refused = of_rule(&findings, "config-not-accepted");
     assert_eq!(refused.len(), 1, "{findings:#?}");
@@ -67,13 +67,13 @@ fn options_of_one_word_are_refused_by_7_0_2() {
 
 /// An option and its value may be one word for 7.4.
 #[test]
-fn options_of_one_word_are_not_refused_by_bitnamis_image() {
+fn option_and_value_in_one_argument_are_accepted_on_the_bitnami_image() {
     let findings = findings("bitnami-one-word-options", "production");
     assert!(of_rule(&findings, "config-not-accepted").is_empty(), "{findings:#?}");
 }
 
 #[test]
-fn a_private_image_may_hold_its_configuration() {
+fn private_image_config_is_unknown_instead_of_missing_maxmemory() {
     for name in ["private-image-called-redis", "image-bakes-config"] {
         for profile in ["baseline", "production", "cache"] {
             let findings = findings(name, profile);
@@ -94,7 +94,7 @@ fn a_private_image_may_hold_its_configuration() {
 }
 
 #[test]
-fn an_image_of_redis_with_a_module_is_never_passed_over() {
+fn redis_module_image_gets_findings() {
     let findings = findings("rejson", "baseline");
     let is_spoken_of = findings.iter().any(|finding| finding["workload"]["name"] == "rejson");
     assert!(is_spoken_of, "{findings:#?}");
@@ -112,7 +112,7 @@ fn actions(manifest: &str, ruleset: &str, rule: &str) -> Vec<Value> {
 }
 
 #[test]
-fn a_newer_value_is_denied_only_by_its_releases_own_table() {
+fn newer_directive_value_is_denied_only_on_a_pinned_version_that_lacks_it() {
     for ruleset in ["0.1", "0.7"] {
         for image in ["valkey/valkey:9", "valkey/valkey:latest", "bitnami/valkey:latest", "example.com/valkey:9.2.2"] {
             let manifest = LZ4.replace("valkey/valkey:9", image);

@@ -23,7 +23,7 @@ fn claim(more: &Value) -> Value {
 }
 
 #[test]
-fn a_claim_that_may_hold_data_keeps_fixes_away_and_softens_only_their_denials() {
+fn pvc_that_may_hold_data_withholds_maxmemory_and_waives_only_that_denial() {
     const OLD: &str = "claim data-cache-0 is bound and over ten minutes old";
     for (time, state, why) in [
         ("10:10", json!({}), OLD),
@@ -72,7 +72,7 @@ fn next_rollout(spec: &str, before: &[&str], annotations: Value) -> (String, Ver
 }
 
 #[test]
-fn existing_sets_come_under_the_line_as_their_policy_says() {
+fn existing_statefulset_gets_maxmemory_according_to_maxmemory_existing() {
     const HIGHER: &[&str] = &["--maxmemory", "230mb"];
     const LOWER: &[&str] = &["--maxmemory", "100mb"];
     for (existing, before, after) in [
@@ -103,7 +103,7 @@ fn existing_sets_come_under_the_line_as_their_policy_says() {
 }
 
 #[test]
-fn a_set_is_adopted_at_a_rollout_that_its_user_makes() {
+fn adopt_annotation_takes_effect_at_the_next_rollout() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let old = Arc::new(cache(&[]).build());

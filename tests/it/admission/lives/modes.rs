@@ -6,7 +6,7 @@ use super::{RULES, cache, configure, edited, maxmemory, namespace, request, roll
 use crate::support::policy::policies_with_only;
 
 #[test]
-fn lower_modes_keep_what_was_written() {
+fn warn_and_observe_modes_keep_owned_values() {
     for mode in ["warn", "observe"] {
         let mut namespace = namespace("cache");
         configure(&mut namespace, "appendonly yes\n");
@@ -30,7 +30,7 @@ fn lower_modes_keep_what_was_written() {
 }
 
 #[test]
-fn lower_modes_add_nothing() {
+fn warn_mode_adds_no_new_values() {
     let mut namespace = namespace("cache");
     let (early, _) = namespace.apply(&cache(&[]).request("256Mi").build(), None);
     namespace.policies = policies_with_only("cache", &RULES, "mode: warn");

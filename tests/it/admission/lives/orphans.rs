@@ -37,7 +37,7 @@ fn orphan(namespace: &mut Namespace, stored: &Value, change: impl FnOnce(&mut [V
 }
 
 #[test]
-fn a_set_that_is_made_again_around_its_pods_changes_nothing() {
+fn statefulset_recreated_over_orphaned_pods_keeps_its_owned_values() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "appendonly yes\n");
     let (stored, _) = namespace.apply(&cache(&[]).build(), None);
@@ -55,7 +55,7 @@ fn a_set_that_is_made_again_around_its_pods_changes_nothing() {
 }
 
 #[test]
-fn pods_that_ran_before_us_are_not_rolled_out_by_making_their_set_again() {
+fn statefulset_recreated_over_unmanaged_pods_is_not_patched() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let old = cache(&[]).build();
@@ -64,7 +64,7 @@ fn pods_that_ran_before_us_are_not_rolled_out_by_making_their_set_again() {
 }
 
 #[test]
-fn pods_that_go_with_their_set_do_not_count() {
+fn terminating_or_still_owned_pods_do_not_count_as_orphans() {
     let gone: [fn(&mut [Value; 2]); 2] = [
         |[pod, _]| pod["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"),
         // Not yet seen by the garbage collector.
@@ -83,7 +83,7 @@ fn pods_that_go_with_their_set_do_not_count() {
 }
 
 #[test]
-fn only_what_a_revision_had_is_let_through() {
+fn recreated_statefulset_is_excused_only_for_findings_of_its_orphaned_revision() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "appendonly yes\n");
     let large = cache(&["--maxmemory", "250mb"]).build();
@@ -143,7 +143,7 @@ fn orphan_deployment(namespace: &mut Namespace, stored: &Value) -> Value {
 }
 
 #[test]
-fn a_deployment_is_known_by_its_replica_set() {
+fn recreated_deployment_recovers_owned_values_from_its_orphaned_replica_set() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let (stored, _) = namespace.apply(&deployment(&[]), None);
@@ -160,7 +160,7 @@ fn a_deployment_is_known_by_its_replica_set() {
 }
 
 #[test]
-fn a_replica_set_excuses_nothing() {
+fn orphaned_replica_set_does_not_waive_a_denial() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "appendonly yes\n");
     let large = deployment(&["--maxmemory", "250mb"]);
@@ -177,7 +177,7 @@ fn a_replica_set_excuses_nothing() {
 }
 
 #[test]
-fn pods_that_could_not_be_seen_deny_nothing() {
+fn unreadable_pods_downgrade_a_denial_to_a_warning() {
     let mut namespace = namespace("production");
     namespace.snapshot = Snapshot::new();
     configure(&mut namespace, "appendonly yes\n");

@@ -26,7 +26,7 @@ fn assert_warned(verdict: &Verdict, words: &str) {
 }
 
 #[test]
-fn a_workload_that_ran_without_us_keeps_its_request() {
+fn preexisting_workload_keeps_its_memory_request() {
     for (profile, kind) in [("baseline", "StatefulSet"), ("production", "StatefulSet"), ("production", "Deployment")] {
         let mut namespace = configured(profile);
         let old = Arc::new(cache(&[]).build_as(kind));
@@ -45,7 +45,7 @@ fn a_workload_that_ran_without_us_keeps_its_request() {
 }
 
 #[test]
-fn its_owner_may_choose_to_have_it_raised() {
+fn existing_request_is_raised_under_the_cache_profile_or_after_adoption() {
     let old = Arc::new(cache(&[]).build());
     let next = rolled_out(&[], "redis:8");
     assert_eq!(request(&configured("cache").apply(&next, Some(&old)).0), "256Mi");
@@ -53,7 +53,7 @@ fn its_owner_may_choose_to_have_it_raised() {
 }
 
 #[test]
-fn an_audit_does_not_call_the_raise_safe() {
+fn audit_marks_a_request_raise_unsafe_unless_the_workload_is_adopted() {
     let mut stored = cache(&[]).build();
     stored["metadata"]["uid"] = json!("u");
     for (object, trust) in [(adopted(stored.clone()), Applicability::Safe), (stored, Applicability::Unsafe)] {
@@ -63,7 +63,7 @@ fn an_audit_does_not_call_the_raise_safe() {
 }
 
 #[test]
-fn going_back_restores_the_request_that_a_revision_ran_with() {
+fn rollback_restores_the_memory_request_of_that_revision() {
     for profile in ["baseline", "production", "cache"] {
         let mut namespace = configured(profile);
         let first = Arc::new(adopted(cache(&[]).build()));
@@ -82,7 +82,7 @@ fn going_back_restores_the_request_that_a_revision_ran_with() {
 }
 
 #[test]
-fn a_request_that_is_lowered_by_hand_is_not_overwritten_in_silence() {
+fn manually_lowered_request_is_raised_again_with_a_warning() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "maxmemory-policy noeviction\n");
     let (ours, _) = namespace.apply(&cache(&[]).build(), None);

@@ -8,7 +8,7 @@ use super::{MARK, RULES, cache, configure, maxmemory, namespace, request, rolled
 use crate::support::policy::policies_with_only;
 
 #[test]
-fn ours_comes_back_when_the_users_maxmemory_goes() {
+fn owned_maxmemory_returns_when_the_users_argument_is_removed() {
     for theirs in ["100mb", "192mb", "230mb"] {
         let mut namespace = namespace("baseline");
         configure(&mut namespace, "appendonly yes\n");
@@ -25,7 +25,7 @@ fn ours_comes_back_when_the_users_maxmemory_goes() {
 }
 
 #[test]
-fn ours_comes_back_when_the_maxmemory_of_a_config_map_goes() {
+fn owned_maxmemory_returns_when_the_config_map_directive_is_removed() {
     for theirs in ["100mb", "230mb"] {
         let mut namespace = namespace("baseline");
         configure(&mut namespace, "appendonly yes\n");
@@ -40,7 +40,7 @@ fn ours_comes_back_when_the_maxmemory_of_a_config_map_goes() {
 }
 
 #[test]
-fn ours_comes_back_after_somebody_rolled_out_without_us() {
+fn owned_maxmemory_returns_after_a_rollout_that_bypassed_the_webhook() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let (ours, _) = namespace.apply(&cache(&[]).build(), None);
@@ -55,7 +55,7 @@ fn ours_comes_back_after_somebody_rolled_out_without_us() {
 }
 
 #[test]
-fn a_set_that_comes_before_its_config_map_is_given_its_maxmemory_at_the_next_rollout() {
+fn statefulset_created_before_its_config_map_gets_maxmemory_at_next_rollout() {
     let mut namespace = namespace("baseline");
     let (early, _) = namespace.apply(&cache(&[]).build(), None);
     assert_eq!(maxmemory(&early), "");
@@ -71,7 +71,7 @@ fn a_set_that_comes_before_its_config_map_is_given_its_maxmemory_at_the_next_rol
 }
 
 #[test]
-fn a_rollback_keeps_the_request_ours() {
+fn rollback_keeps_the_memory_request_owned() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let (first, _) = namespace.apply(&cache(&[]).build(), None);
@@ -118,7 +118,7 @@ fn a_rollback_gets_the_maxmemory_that_its_revision_ran_with() {
 }
 
 #[test]
-fn a_server_that_had_a_maxmemory_keeps_one() {
+fn maxmemory_is_kept_or_derived_when_the_users_value_or_the_limit_is_removed() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     for (theirs, limit, after) in [("100mb", "256Mi", "192mb"), ("230mb", "256Mi", "230mb"), ("230mb", "128Mi", "96mb")]

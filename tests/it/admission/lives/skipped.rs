@@ -19,7 +19,7 @@ fn created_past_mutation(namespace: &mut Namespace) -> Verdict {
 }
 
 #[test]
-fn who_creates_it_is_told_why_nothing_was_fixed() {
+fn create_that_missed_mutation_reports_why_fixes_were_not_applied() {
     for (profile, advice) in [("baseline", "or annotate plimsoll.dev/adopt=true; "), ("cache", "")] {
         let mut namespace = namespace(profile);
         configure(&mut namespace, "appendonly yes\n");
@@ -35,7 +35,7 @@ fn who_creates_it_is_told_why_nothing_was_fixed() {
 }
 
 #[test]
-fn what_it_is_told_has_it_fixed() {
+fn workload_that_missed_mutation_is_fixed_by_a_rollout_with_adopt() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let skipped = Arc::new(cache(&[]).build());
@@ -49,7 +49,7 @@ fn what_it_is_told_has_it_fixed() {
 }
 
 #[test]
-fn it_is_said_only_of_what_would_have_been_fixed() {
+fn missed_mutation_is_reported_only_if_a_fix_would_have_applied() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "maxmemory 250mb\n");
     let (_, verdict) = namespace.apply(&cache(&[]).build(), None);
@@ -71,7 +71,7 @@ fn applied(mut manifest: Value, stored: &Value) -> Value {
 }
 
 #[test]
-fn an_update_that_would_drop_owned_values_is_refused_once() {
+fn unmutated_update_that_drops_owned_values_is_denied_and_a_retry_passes() {
     for (profile, kind) in [("baseline", "StatefulSet"), ("production", "StatefulSet"), ("baseline", "Deployment")] {
         let mut namespace = namespace(profile);
         configure(&mut namespace, "appendonly yes\n");
@@ -90,7 +90,7 @@ fn an_update_that_would_drop_owned_values_is_refused_once() {
 }
 
 #[test]
-fn an_update_that_drops_nothing_passes() {
+fn unmutated_update_that_drops_no_owned_value_is_admitted() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "appendonly yes\n");
     let (ours, _) = namespace.apply(&cache(&[]).build(), None);

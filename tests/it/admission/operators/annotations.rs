@@ -36,7 +36,7 @@ fn assert_restarts_nothing(updated: &Admitted, stored: &Value) {
 }
 
 #[test]
-fn adding_changing_and_removing_one_restarts_nothing() {
+fn plimsoll_annotation_changes_restart_no_opstree_pods() {
     let mut shop = enforcing();
     for manifest in ["single", "replicated", "sharded"].map(resource) {
         // The second has run since before the webhook was installed, and a restart would bring it fixes.
@@ -54,7 +54,7 @@ fn adding_changing_and_removing_one_restarts_nothing() {
 }
 
 #[test]
-fn one_that_a_new_resource_has_can_change_later() {
+fn annotation_set_at_create_can_change_without_a_restart() {
     let mut shop = enforcing();
     let stored = shop.create(&annotated(&resource("single"), "purpose", Some("queue"))).stored;
     assert_eq!(copied_annotations(&stored), json!({}));
@@ -62,7 +62,7 @@ fn one_that_a_new_resource_has_can_change_later() {
 }
 
 #[test]
-fn the_manifest_applied_again_keeps_the_list_under_any_mode_and_ruleset() {
+fn reapply_keeps_ignore_annotations_under_any_mode_and_ruleset() {
     let manifest = annotated(&resource("replicated"), "purpose", Some("store"));
     let created = enforcing().create(&resource("replicated")).stored;
     let stored = enforcing().admit(&annotated(&created, "purpose", Some("store")), Some(&created)).stored;
@@ -73,7 +73,7 @@ fn the_manifest_applied_again_keeps_the_list_under_any_mode_and_ruleset() {
 }
 
 #[test]
-fn one_that_is_in_the_pod_template_is_not_listed_and_its_change_is_announced() {
+fn annotation_already_in_the_pod_template_stays_and_warns_on_change() {
     let manifest = annotated(&resource("single"), "purpose", Some("store"));
     let stored = shop("ruleset: '0.6'").create(&manifest).stored;
     assert_eq!(copied_annotations(&stored), json!({"plimsoll.dev/purpose": "store"}));
@@ -88,7 +88,7 @@ fn one_that_is_in_the_pod_template_is_not_listed_and_its_change_is_announced() {
 }
 
 #[test]
-fn a_new_resource_leaves_an_orphaned_template_as_it_is() {
+fn new_resource_keeps_the_pod_annotations_of_an_orphaned_statefulset() {
     let manifest = annotated(&resource("single"), "purpose", Some("store"));
     for annotations in [json!({"plimsoll.dev/purpose": "store"}), json!({})] {
         let orphan = json!({
@@ -100,7 +100,7 @@ fn a_new_resource_leaves_an_orphaned_template_as_it_is() {
 }
 
 #[test]
-fn a_restart_that_is_not_prevented_is_announced() {
+fn annotation_change_that_restarts_pods_gets_a_warning() {
     let stored = enforcing().create(&resource("single")).stored;
     for spec in ["ruleset: '0.6'", "ruleset: '0.7'\nmode: warn"] {
         let updated = shop(spec).admit(&annotated(&stored, "adopt", Some("true")), Some(&stored));
@@ -113,7 +113,7 @@ fn a_restart_that_is_not_prevented_is_announced() {
 }
 
 #[test]
-fn other_operators_get_neither_a_list_nor_a_warning() {
+fn other_operators_get_no_ignore_annotations_or_restart_warning() {
     for manifest in ["failover", "nodes"].map(resource) {
         let updated = enforcing().admit(&annotated(&manifest, "purpose", Some("store")), Some(&manifest));
         assert!(!updated.is_patched && !updated.warnings.contains(RESTARTS), "{updated:?}");

@@ -57,7 +57,7 @@ fn a_shell_command_gets_custom_config_below_the_ceiling_of_freshworks() {
 }
 
 #[test]
-fn opstree_gets_dynamic_config_with_its_condition_and_a_hidden_mark() {
+fn opstree_gets_dynamic_config_a_version_warning_and_ignore_annotations() {
     let created = Shop::new("baseline").create(&resource("replicated"));
     assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["hz 20", "maxmemory 768mb"]));
     assert_eq!(created.at("/spec/kubernetesConfig/resources/limits/memory"), "1Gi");
@@ -69,7 +69,7 @@ fn opstree_gets_dynamic_config_with_its_condition_and_a_hidden_mark() {
 }
 
 #[test]
-fn a_cluster_gets_maxmemory_only_under_equal_limits_and_no_new_resources_block() {
+fn redis_cluster_gets_maxmemory_only_with_equal_limits_and_no_new_resources() {
     let small = edited(&resource("sharded"), "spec: {redisFollower: {resources: {requests: {memory: 256Mi}}}}");
     assert!(Shop::new("baseline").create(&small).at("/spec/redisConfig").is_null());
     let created = Shop::new("baseline").create(&resource("sharded"));
@@ -113,7 +113,7 @@ fn the_users_own_maxmemory_line_is_never_replaced() {
 }
 
 #[test]
-fn a_shared_list_does_not_override_the_file_of_one_role() {
+fn shared_dynamic_config_does_not_override_a_roles_config_file() {
     let file = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own", "namespace": "shop"},
         "data": {"redis-additional.conf": "maxmemory 1500mb"}});
     let cluster = edited(&resource("sharded"), "spec: {redisLeader: {redisConfig: {additionalRedisConfig: own}}}");
@@ -123,7 +123,7 @@ fn a_shared_list_does_not_override_the_file_of_one_role() {
 }
 
 #[test]
-fn a_maxmemory_that_may_be_set_is_not_overridden() {
+fn possibly_set_maxmemory_is_not_overridden() {
     for change in ["{maxMemoryPercentOfLimit: 50}", "{additionalRedisConfig: later}"] {
         let created =
             Shop::new("production").create(&edited(&resource("single"), &format!("spec: {{redisConfig: {change}}}")));
@@ -132,7 +132,7 @@ fn a_maxmemory_that_may_be_set_is_not_overridden() {
 }
 
 #[test]
-fn a_line_that_would_never_be_sent_is_not_written() {
+fn maxmemory_is_not_appended_after_an_invalid_dynamic_config_line() {
     let single = edited(&resource("single"), "spec: {redisConfig: {dynamicConfig: [databases 4]}}");
     let created = Shop::new("baseline").create(&single);
     assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["databases 4"]));
@@ -140,7 +140,7 @@ fn a_line_that_would_never_be_sent_is_not_written() {
 }
 
 #[test]
-fn valkey_gets_config_and_the_entry_that_wins() {
+fn valkey_cluster_is_patched_in_config_and_the_effective_resources() {
     let created = Shop::new("baseline").create(&resource("nodes"));
     assert_eq!(*created.at("/spec/config"), json!({"maxmemory": "768mb"}));
     assert_eq!(created.at("/spec/resources/requests/memory"), "1Gi");
@@ -152,7 +152,7 @@ fn valkey_gets_config_and_the_entry_that_wins() {
 }
 
 #[test]
-fn a_quota_has_to_hold_the_pods_of_all_components() {
+fn quota_check_counts_the_pods_of_all_components() {
     let request = |name: &str, hard: &str, at: &str| {
         let status = json!({"hard": {"requests.memory": hard}, "used": {"requests.memory": "0"}});
         let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "team", "namespace": "shop"},
@@ -169,7 +169,7 @@ fn a_quota_has_to_hold_the_pods_of_all_components() {
 }
 
 #[test]
-fn old_data_gets_no_maxmemory() {
+fn resource_with_an_existing_pvc_gets_no_maxmemory() {
     let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "status": {"phase": "Bound"},
         "metadata": {"name": "single-single-0", "namespace": "shop"}});
     let stored = "spec: {storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 5Gi}}}}}}";
@@ -179,7 +179,7 @@ fn old_data_gets_no_maxmemory() {
 }
 
 #[test]
-fn a_workload_that_outlived_its_resource_is_not_restarted() {
+fn resource_created_over_an_orphaned_statefulset_is_not_patched() {
     let server = json!({"name": "single", "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}}});
     let orphan = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "single", "namespace": "shop"},
         "spec": {"template": {"spec": {"containers": [server]}}}});
@@ -188,7 +188,7 @@ fn a_workload_that_outlived_its_resource_is_not_restarted() {
 }
 
 #[test]
-fn only_enforce_patches_and_a_missed_mutation_is_named() {
+fn warn_mode_does_not_patch_and_a_denial_reports_a_missed_mutation() {
     let warned = Shop::under(policies_with_only("production", &RULES, "mode: warn")).create(&resource("nodes"));
     assert!(!warned.is_patched && warned.denial.is_none());
     warned.warns("add `maxmemory 768mb` to spec.config");
@@ -197,7 +197,7 @@ fn only_enforce_patches_and_a_missed_mutation_is_named() {
 }
 
 #[test]
-fn an_exception_for_the_resource_keeps_fix_and_denial_away() {
+fn exception_for_a_custom_resource_suppresses_fix_and_denial() {
     let exception = "---\napiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicyException\n\
         metadata: {name: a, namespace: platform, creationTimestamp: '2027-01-01T00:00:00Z'}\n\
         spec: {workload: {apiVersion: databases.spotahome.com/v1, kind: RedisFailover, namespace: shop, name: failover}, \
@@ -210,7 +210,7 @@ fn an_exception_for_the_resource_keeps_fix_and_denial_away() {
 }
 
 #[test]
-fn a_spec_of_any_shape_is_answered() {
+fn malformed_spec_is_reviewed_without_overwriting_scalar_fields() {
     let mut shop = Shop::new("cache");
     for (name, block) in
         [("failover", "redis"), ("single", "redisConfig"), ("sharded", "redisFollower"), ("nodes", "containers")]

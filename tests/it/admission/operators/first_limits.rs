@@ -60,7 +60,7 @@ impl Life {
 }
 
 #[test]
-fn the_first_lowering_is_denied_after_the_finalizer() {
+fn first_limit_decrease_is_denied_after_the_operator_adds_its_finalizer() {
     let own = "spec: {redisConfig: {dynamicConfig: [maxmemory 900mb]}}";
     for manifest in ["single", "replicated", "sharded"].map(|name| manifest(name, "2Gi")) {
         for manifest in [edited(&manifest, own), manifest] {
@@ -77,7 +77,7 @@ fn the_first_lowering_is_denied_after_the_finalizer() {
 }
 
 #[test]
-fn an_older_ruleset_only_warns() {
+fn first_limit_decrease_only_warns_under_an_older_ruleset() {
     for (created, now) in [("0.6", "0.6"), ("0.6", "0.7"), ("0.7", "0.6")] {
         let mut life = Life::begin(shop(created), &manifest("single", "2Gi"));
         life.update(FINALIZED);
@@ -87,7 +87,7 @@ fn an_older_ruleset_only_warns() {
 }
 
 #[test]
-fn a_way_back_is_never_denied() {
+fn return_to_an_earlier_limit_is_not_denied() {
     let raise = json!({"spec": {"redisConfig": {"dynamicConfig": ["maxmemory 900mb"]}}}).to_string();
     let raise = edited(&serde_json::from_str(&limit("2Gi")).unwrap(), &raise).to_string();
     let small = manifest("single", "256Mi");
@@ -111,7 +111,7 @@ fn a_way_back_is_never_denied() {
 }
 
 #[test]
-fn a_limit_that_was_lowered_and_raised_unseen_may_be_lowered_again() {
+fn limit_decrease_is_allowed_after_changes_that_bypassed_the_webhook() {
     let mut life = Life::begin(shop("0.7"), &edited(&manifest("single", "2Gi"), FINALIZED));
     for amount in ["256Mi", "2Gi"] {
         life.store(edited(&life.stored, &limit(amount)));

@@ -53,8 +53,8 @@ fn for_each_resource(test: &str, law: impl Fn(&mut Shop, &Value, &str)) {
 }
 
 #[test]
-fn an_unchanged_apply_changes_nothing() {
-    for_each_resource("an_unchanged_apply_changes_nothing", |shop, manifest, name| {
+fn reapplying_a_custom_resource_changes_nothing() {
+    for_each_resource("reapplying_a_custom_resource_changes_nothing", |shop, manifest, name| {
         let stored = shop.create(manifest).stored;
         let mut merged = stored.clone();
         json_patch::merge(&mut merged, manifest);
@@ -67,16 +67,16 @@ fn an_unchanged_apply_changes_nothing() {
 }
 
 #[test]
-fn an_unchanged_component_writes_nothing_back() {
-    for_each_resource("an_unchanged_component_writes_nothing_back", |shop, stored, name| {
+fn label_only_update_is_neither_patched_nor_denied() {
+    for_each_resource("label_only_update_is_neither_patched_nor_denied", |shop, stored, name| {
         let updated = shop.admit(&edited(stored, "metadata: {labels: {team: shop}}"), Some(stored));
         assert!(!updated.is_patched && updated.denial.is_none(), "{name}: {updated:?}");
     });
 }
 
 #[test]
-fn a_patch_makes_nothing_worse() {
-    for_each_resource("a_patch_makes_nothing_worse", |shop, manifest, name| {
+fn patch_adds_no_new_or_worse_findings() {
+    for_each_resource("patch_adds_no_new_or_worse_findings", |shop, manifest, name| {
         let created = shop.create(manifest);
         let [before, after] = [manifest, &created.stored].map(|object| {
             let judged = shop.0.decide(Hook::Validate, &Shop::request(object, None)).judged;

@@ -166,7 +166,7 @@ fn classify(warnings: &[String], denial: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_resource_gets_the_answer_that_a_stateful_set_gets() {
+async fn custom_resources_get_the_same_verdicts_as_a_statefulset() {
     let table = read_table();
     let mut wrong = Vec::new();
     for case in &table.cases {
@@ -181,7 +181,7 @@ async fn a_resource_gets_the_answer_that_a_stateful_set_gets() {
 }
 
 #[test]
-fn every_operator_is_compared() {
+fn parity_table_covers_every_operator() {
     let compared: Vec<ObjectRef> =
         read_table().subjects.values().map(|subject| ObjectRef::of(&subject.manifest)).collect();
     for kind in Kind::all().iter().filter(|kind| kind.role == KindRole::Workload && kind.template.is_none()) {

@@ -16,7 +16,7 @@ fn limit_of(block: &str, limit: &str) -> String {
 }
 
 #[test]
-fn the_command_moves_together_with_the_limit() {
+fn maxmemory_in_the_command_follows_the_limit() {
     for (limit, maxmemory) in [("2Gi", "1536mb"), ("512Mi", "384mb")] {
         let mut shop = Shop::new("baseline");
         let applied = shop.change("failover", &limit_of("redis", limit));
@@ -98,7 +98,7 @@ fn the_earlier_manifest_replaces_the_users_own_live_maxmemory() {
 }
 
 #[test]
-fn a_way_back_gives_serving_pods_no_more_than_they_can_hold() {
+fn rollback_caps_live_maxmemory_at_what_ready_pods_can_hold() {
     for (limit, ready, maxmemory) in [("900Mi", 1, "768mb"), ("512Mi", 0, "768mb"), ("512Mi", 1, "454mb")] {
         let lowered = Shop::new("baseline").change("single", &limit_of("kubernetesConfig", limit)).stored;
         let back = Shop::new("baseline").with(&[child(limit, 1, ready)]).admit(&resource("single"), Some(&lowered));
@@ -121,7 +121,7 @@ fn a_live_maxmemory_falls_only_with_the_limit() {
 }
 
 #[test]
-fn the_users_own_raise_is_warned_of_where_the_old_pods_cannot_hold_it() {
+fn user_maxmemory_raise_warns_if_it_exceeds_the_limit_of_old_pods() {
     for (maxmemory, is_warned) in [("900mb", false), ("3gb", true)] {
         let change = format!("spec: {{config: {{maxmemory: {maxmemory}}}, resources: {{limits: {{memory: 4Gi}}}}}}");
         let raised = Shop::new("production").change("nodes", &change);
@@ -153,7 +153,7 @@ fn an_operators_config_map_is_never_denied() {
 }
 
 #[test]
-fn adoption_writes_at_start_and_never_to_running_servers() {
+fn adoption_patches_startup_options_but_not_live_config() {
     let adopt = "metadata: {annotations: {plimsoll.dev/adopt: 'true'}}";
     let mut shop = Shop::new("cache");
     let live = shop.admit(&edited(&edited(&resource("single"), adopt), NEW_IMAGE), Some(&resource("single")));
@@ -181,7 +181,7 @@ fn a_change_that_restarts_nothing_gets_no_fix() {
 }
 
 #[test]
-fn a_field_that_a_resting_role_shares_stays() {
+fn field_shared_with_a_role_that_does_not_restart_is_not_patched() {
     let both = edited(
         &resource("sharded"),
         "{metadata: {annotations: {plimsoll.dev/adopt: 'true'}}, spec: {redisLeader: null}}",
@@ -208,7 +208,7 @@ fn the_operators_own_update_passes_untouched() {
 }
 
 #[test]
-fn only_what_gets_worse_is_denied() {
+fn update_is_denied_only_if_the_finding_gets_worse() {
     let with = |maxmemory: &str| edited(&resource("nodes"), &format!("spec: {{config: {{maxmemory: {maxmemory}}}}}"));
     let mut shop = Shop::new("production");
     assert!(shop.create(&with("900mb")).denial.unwrap().contains("maxmemory-above-ratio"));
@@ -232,7 +232,7 @@ fn the_users_own_maxmemory_wins_without_a_restart() {
 }
 
 #[test]
-fn a_probe_that_the_user_removes_leaves_no_timing_behind() {
+fn removing_a_probe_also_removes_its_owned_timeout() {
     let mut shop = Shop::new("baseline");
     let stored = shop.create(&resource("failover")).stored;
     for change in ["null", "{exec: null}"] {
@@ -266,7 +266,7 @@ fn an_update_that_missed_the_mutation_is_refused() {
 }
 
 #[test]
-fn a_mark_in_a_request_makes_nothing_owned() {
+fn mark_sent_in_a_request_does_not_confer_ownership() {
     let mark = json!({"v": 1, "spec.redisConfig/maxmemory": {"via": "dynamicConfig", "set": "10mb"}}).to_string();
     let mut sent =
         edited(&edited(&resource("single"), NEW_IMAGE), "spec: {redisConfig: {dynamicConfig: [maxmemory 10mb]}}");
@@ -277,7 +277,7 @@ fn a_mark_in_a_request_makes_nothing_owned() {
 }
 
 #[test]
-fn a_status_a_deletion_and_a_node_always_pass() {
+fn status_updates_deletions_and_valkey_nodes_are_admitted_unchanged() {
     let (bare, mut shop) = (edited(&resource("nodes"), "spec: {resources: null}"), Shop::new("production"));
     let deleted: Value = edited(&bare, "metadata: {deletionTimestamp: '2027-01-01T00:00:00Z'}");
     for request in [

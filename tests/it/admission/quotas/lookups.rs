@@ -27,7 +27,7 @@ fn listed(hook: Hook, object: &Value, old: Option<&Value>, quota: Value) -> BTre
 }
 
 #[test]
-fn others_are_listed_only_where_the_quota_has_room() {
+fn other_workloads_are_listed_only_if_the_quota_has_room() {
     let small = set(3, "512Mi", "1Gi").build();
     let all: BTreeSet<&str> = Kind::with_template().map(|kind| kind.name).chain(["LimitRange"]).collect();
     for hook in [Hook::Mutate, Hook::Validate] {
@@ -37,7 +37,7 @@ fn others_are_listed_only_where_the_quota_has_room() {
 }
 
 #[test]
-fn nobody_is_listed_for_what_is_raised_already() {
+fn validation_lists_no_workloads_for_an_already_raised_request() {
     let mut raised = set(3, "1Gi", "1Gi").build();
     let mark = r#"{"v":1,"redis/resources.requests.memory":{"set":"1Gi","was":"512Mi"}}"#;
     raised["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});

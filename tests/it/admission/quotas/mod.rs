@@ -74,7 +74,7 @@ fn baseline() -> Policies {
 }
 
 #[test]
-fn a_request_that_the_quota_can_not_hold_is_not_raised_but_told() {
+fn request_raise_that_exceeds_the_quota_is_withheld_with_a_warning() {
     let set = set(3, "512Mi", "1Gi").build();
     assert_eq!(applied(&baseline(), &set, None, &[quota("3Gi", "0")]).0, "1Gi");
     for profile in ["baseline", "production"] {
@@ -96,7 +96,7 @@ fn a_request_that_the_quota_can_not_hold_is_not_raised_but_told() {
 
 /// `check` says the same as admission.
 #[test]
-fn files_are_judged_by_their_quotas() {
+fn manifest_check_respects_a_quota_without_status() {
     let set = set(3, "512Mi", "1Gi").build();
     for (hard, action) in [("2Gi", Action::Warn), ("3Gi", Action::Mutate)] {
         let mut quota = quota(hard, "0");
@@ -111,7 +111,7 @@ fn files_are_judged_by_their_quotas() {
 
 /// A rollout once killed a replica and could not make it anew.
 #[test]
-fn a_rollout_never_asks_for_more_than_its_pods_may_have_again() {
+fn rollout_raises_the_request_only_if_the_replacement_pods_fit_the_quota() {
     let set = set(2, "64Mi", "256Mi").build();
     let old = stored(set.clone());
     let roll_out =
@@ -123,7 +123,7 @@ fn a_rollout_never_asks_for_more_than_its_pods_may_have_again() {
 }
 
 #[test]
-fn a_request_of_ours_is_given_back_where_the_quota_was_lowered() {
+fn owned_request_is_reverted_at_rollout_if_the_quota_was_lowered() {
     let mark = r#"{"v":1,"redis/resources.requests.memory":{"set":"256Mi","was":"64Mi"}}"#;
     let mut ours = set(2, "256Mi", "256Mi").build();
     ours["metadata"]["annotations"] = json!({MARK_ANNOTATION: mark});
@@ -137,7 +137,7 @@ fn a_request_of_ours_is_given_back_where_the_quota_was_lowered() {
 }
 
 #[test]
-fn pods_that_surge_need_room_too() {
+fn surge_pods_count_against_the_quota() {
     let deployment = |strategy: Value| {
         let mut object = set(2, "512Mi", "1Gi").build_as("Deployment");
         object["spec"]["strategy"] = strategy;
@@ -156,7 +156,7 @@ fn pods_that_surge_need_room_too() {
 }
 
 #[test]
-fn the_overhead_of_a_runtime_class_counts() {
+fn runtime_class_overhead_counts_against_the_quota() {
     let mut object = set(2, "256Mi", "1Gi").build();
     object["spec"]["template"]["spec"]["runtimeClassName"] = json!("sandbox");
     let class = json!({"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "sandbox"},
@@ -176,7 +176,7 @@ fn the_overhead_of_a_runtime_class_counts() {
 
 /// Two sets of one release come within milliseconds: no Pod of the first is there when the second is asked about.
 #[test]
-fn what_others_still_wait_for_is_theirs() {
+fn uncreated_pods_of_other_workloads_count_against_the_quota() {
     let mut other = set(1, "1Gi", "1Gi").build();
     other["metadata"]["name"] = json!("other");
     let cache = set(1, "512Mi", "1Gi").build();
@@ -188,7 +188,7 @@ fn what_others_still_wait_for_is_theirs() {
 }
 
 #[test]
-fn only_quotas_that_count_the_pods_hold_them_back() {
+fn quota_blocks_a_raise_only_if_its_scope_and_resource_match() {
     let request = |spec: Value, pod: Value| {
         let mut object = set(1, "512Mi", "1Gi").build();
         object["spec"]["template"]["spec"].as_object_mut().unwrap().extend(pod.as_object().unwrap().clone());
@@ -209,7 +209,7 @@ fn only_quotas_that_count_the_pods_hold_them_back() {
 }
 
 #[test]
-fn what_can_not_be_seen_holds_only_what_runs() {
+fn unreadable_quota_blocks_a_new_raise_but_keeps_an_owned_request() {
     let none = Snapshot::complete([]);
     let mut fetch = |lookup: &Lookup| match lookup.kind() {
         Some(kind) if *kind == Kind::RESOURCE_QUOTA => Seen::Unknown("a list of quotas".to_owned()),
@@ -229,7 +229,7 @@ fn what_can_not_be_seen_holds_only_what_runs() {
 
 /// A Pod whose containers are limited to more than a LimitRange allows is refused.
 #[test]
-fn no_limit_is_given_that_a_limit_range_refuses() {
+fn first_limit_is_withheld_above_the_limit_range_maximum() {
     let policies = policies_with_only("baseline", &["memory-limit-missing"], "");
     let mut object = set(1, "1Gi", "1Gi").build();
     object["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "1Gi"}});
@@ -271,7 +271,7 @@ fn cases() -> impl Strategy<Value = Case> {
 proptest! {
     /// Whatever is raised, each Pod of the rollout and of the one after it can be made.
     #[test]
-    fn every_step_of_a_rollout_fits(case in cases()) {
+    fn request_is_raised_exactly_if_every_rollout_step_fits_the_quota(case in cases()) {
         let Case { kind, replicas, surge, request, limit, others, hard } = case;
         let size = |number: u64| format!("{}Mi", number * 64);
         let mut object = set(replicas, &size(request), &size(limit)).build_as(kind);

@@ -25,7 +25,7 @@ fn scaled(replicas: u64) -> Value {
 }
 
 #[test]
-fn more_pods_than_the_quota_holds_are_told_with_the_numbers() {
+fn scale_up_beyond_the_quota_warns_with_the_amounts() {
     let expected = "not all 5 Pods can run now: ResourceQuota team has 172Mi of requests.memory left, and this asks for 192Mi more";
     for subresource in [Some("scale"), None] {
         assert_eq!(told("enforce", &scaled(5), subresource, quota("300Mi", "128Mi")), [expected], "{subresource:?}");
@@ -37,7 +37,7 @@ fn more_pods_than_the_quota_holds_are_told_with_the_numbers() {
 }
 
 #[test]
-fn larger_pods_count_by_what_they_ask_for_more() {
+fn larger_pods_warn_only_if_the_increase_exceeds_the_remaining_quota() {
     let larger = rolled_out(set(2, "128Mi", "128Mi").build());
     assert!(told("enforce", &larger, None, quota("250Mi", "128Mi"))[0].contains("has 122Mi of requests.memory left"));
     assert_eq!(told("enforce", &larger, None, quota("256Mi", "128Mi")), [""; 0]);
@@ -46,7 +46,7 @@ fn larger_pods_count_by_what_they_ask_for_more() {
 }
 
 #[test]
-fn nothing_is_said_of_pods_that_the_quota_may_not_count() {
+fn scoped_or_statusless_quota_causes_no_shortage_warning() {
     let mut scoped = quota("130Mi", "128Mi");
     scoped["spec"]["scopeSelector"] =
         json!({"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["gold"]}]});

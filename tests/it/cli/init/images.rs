@@ -35,7 +35,7 @@ fn gets_maxmemory(repository: &Repository) -> bool {
 }
 
 #[test]
-fn a_guess_is_listed_and_patches_nothing() {
+fn guessed_image_alias_is_not_applied_until_confirmed() {
     let repository = pages();
     assert!(init(&repository, "-y --webhook --profile baseline").out.contains(&format!("{COPY}: like redis")));
     assert!(!settings(&repository).contains_key("image") && !gets_maxmemory(&repository));
@@ -69,14 +69,14 @@ fn only_yes_or_a_public_image_confirms_a_guess() {
 }
 
 #[test]
-fn the_values_give_the_answer_to_the_webhook_under_any_policy() {
+fn image_alias_reaches_the_webhook_through_helm_values() {
     let repository = pages();
     init(&repository, &format!("--webhook --profile baseline --image-like {COPY}=redis"));
     repository.write(
         "policy.yaml",
         "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: all}, spec: {}}",
     );
-    for helm in helms("the_values_give_the_answer_to_the_webhook_under_any_policy") {
+    for helm in helms("image_alias_reaches_the_webhook_through_helm_values") {
         let rendered = render(helm, &repository);
         let deployment = documents(&rendered).into_iter().find(|object| object["kind"] == "Deployment").unwrap();
         let args = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
@@ -89,7 +89,7 @@ fn the_values_give_the_answer_to_the_webhook_under_any_policy() {
 }
 
 #[test]
-fn a_wrong_entry_is_refused() {
+fn invalid_image_alias_is_rejected() {
     for (entry, mistake) in
         [("r.example/*=redis", "any name"), ("r.example/a=nginx", "not a Redis"), ("a", "IMAGE=PUBLIC")]
     {

@@ -49,7 +49,7 @@ fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_defaults_pin_the_newest_ruleset_and_declare_no_guess() {
+fn defaults_pin_the_newest_ruleset_and_declare_no_purpose() {
     let repository = three_servers();
     init(&repository, "");
     assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'").parse().unwrap());
@@ -63,7 +63,7 @@ fn the_defaults_pin_the_newest_ruleset_and_declare_no_guess() {
 }
 
 #[test]
-fn purposes_of_flags_reach_the_webhook_through_fix() {
+fn purpose_flags_become_annotations_through_fix() {
     let repository = three_servers();
     init(&repository, "--purpose cache --purpose shop/cart=store");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "cache by settings"]);
@@ -73,7 +73,7 @@ fn purposes_of_flags_reach_the_webhook_through_fix() {
 }
 
 #[test]
-fn a_check_of_one_folder_does_not_miss_the_declared_servers_of_others() {
+fn partial_check_does_not_warn_of_purposes_declared_for_other_folders() {
     let repository = Repository::new(&[("a/redis.yaml", SERVERS), ("b/redis.yaml", REDIS)]);
     init(&repository, "--purpose store");
     assert!(!repository.check("b").err.contains("shop/cart"));
@@ -82,7 +82,7 @@ fn a_check_of_one_folder_does_not_miss_the_declared_servers_of_others() {
 }
 
 #[test]
-fn the_cost_is_the_maxmemory_that_fix_writes() {
+fn maxmemory_printed_by_init_matches_fix() {
     for (limit, saves) in [("3Gi", "'60 1'"), ("700Mi", "''")] {
         let manifest = REDIS.replace(", --maxmemory, 192mb", "").replace("256Mi", limit).replace("''", saves);
         let repository = Repository::new(&[("redis.yaml", &manifest)]);
@@ -117,7 +117,7 @@ fn wrong_arguments_write_nothing() {
 }
 
 #[test]
-fn existing_files_are_kept_and_not_hidden() {
+fn existing_files_are_kept_and_reported() {
     let files = [("plimsoll.toml", "ruleset = '0.3'\n"), (VALUES, "mode: warn\n"), (WORKFLOW, ""), ("a/b.yaml", REDIS)];
     let repository = Repository::new(&files);
     let out = init(&repository, "a --webhook --workflow --ruleset 0.3").out;
@@ -133,7 +133,7 @@ fn existing_files_are_kept_and_not_hidden() {
 }
 
 #[test]
-fn no_link_is_followed() {
+fn init_refuses_to_write_through_symlinks() {
     for (link, target) in
         [("plimsoll.toml", "new"), (VALUES, "new"), (WORKFLOW, "new"), (".github", ""), (".github/workflows", "")]
     {
@@ -161,11 +161,11 @@ fn an_empty_folder_gets_settings_that_check_reads() {
 }
 
 #[test]
-fn a_chart_that_does_not_render_is_named_and_stops_nothing() {
+fn chart_render_failure_is_reported_and_init_continues() {
     let template = format!("{{{{ fail \"no password\" }}}}\n{REDIS}");
     let chart = "{apiVersion: v2, name: redis, version: 1.0.0}";
     let files = [("redis.yaml", SERVERS), ("broken/Chart.yaml", chart), ("broken/templates/a.yaml", &template)];
-    let with_helm = Repository::with_tools("a_chart_that_does_not_render_is_named_and_stops_nothing", &files);
+    let with_helm = Repository::with_tools("chart_render_failure_is_reported_and_init_continues", &files);
     for repository in with_helm.into_iter().chain([Repository::new(&files)]) {
         let answer = init(&repository, "--purpose store");
         assert!(
@@ -179,7 +179,7 @@ fn a_chart_that_does_not_render_is_named_and_stops_nothing() {
 }
 
 #[test]
-fn folders_of_charts_are_written_or_repeated() {
+fn charts_folder_is_saved_only_if_inside_the_repository() {
     for (folder, is_written) in [("vendor", true), ("../vendor", false)] {
         let repository = three_servers();
         repository.write(&format!("{folder}/a/Chart.yaml"), "{apiVersion: v2, name: a, version: 1.0.0}");
@@ -190,7 +190,7 @@ fn folders_of_charts_are_written_or_repeated() {
 }
 
 #[test]
-fn the_count_of_refusals_is_that_of_check() {
+fn init_and_check_agree_on_the_number_of_denied_workloads() {
     for (profile, refused) in [("baseline", 0), ("resilient", 3)] {
         let repository = three_servers();
         repository.write("good.yaml", REDIS);

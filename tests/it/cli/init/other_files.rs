@@ -66,7 +66,7 @@ fn the_audit_agrees_with_the_webhook_that_the_values_install() {
 }
 
 #[test]
-fn only_argo_cd_makes_fixes_go_into_pods() {
+fn write_to_is_pods_only_with_argo_cd_applications() {
     for (file, text, write_to) in [
         ("argo/a.json", r#"{"apiVersion": "argoproj.io/v1alpha1", "kind": "ApplicationSet"}"#, "pods"),
         ("chart/templates/a.yaml", &format!("{{{{ range .Values.apps }}}}\n{APPLICATION}{{{{ end }}}}"), "pods"),
@@ -82,7 +82,7 @@ fn only_argo_cd_makes_fixes_go_into_pods() {
 }
 
 #[test]
-fn the_workflow_is_the_documented_one_and_has_only_inputs_of_the_action() {
+fn workflow_matches_the_docs_and_uses_valid_action_inputs() {
     let page = fs::read_to_string(root().join("docs/ci.md")).unwrap();
     let block = page.split("```").find(|block| block.contains("on: pull_request")).unwrap();
     let documented = documents(block.trim_start_matches("yaml")).remove(0);

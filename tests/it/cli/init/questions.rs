@@ -19,7 +19,7 @@ fn answer(repository: &Repository, options: &str, keys: &[u8]) -> String {
 }
 
 #[test]
-fn a_wrong_answer_is_asked_again() {
+fn invalid_answer_repeats_the_prompt() {
     let repository = three_servers();
     let screen = answer(&repository, "", b" Store \nq\n\xff\ncache\nprod\nproduction\n512\n512Mi\n");
     assert_eq!(screen.matches("What is web/pages?").count(), 3, "{screen}");
@@ -41,7 +41,7 @@ fn the_end_of_input_keeps_the_answers() {
 }
 
 #[test]
-fn enter_does_not_declare_a_guess() {
+fn empty_answer_does_not_declare_the_guessed_purpose() {
     for (keys, purpose) in [("\n\n\n\n", "queue by client"), ("queue\n\n\n\n", "queue by settings")] {
         let repository = Repository::new(&[("redis.yaml", SERVERS), ("worker.yaml", CLIENT)]);
         let screen = answer(&repository, "", keys.as_bytes());
@@ -59,7 +59,7 @@ fn flags_replace_the_questions() {
 }
 
 #[test]
-fn an_answer_holds_for_no_other_server_of_that_name() {
+fn purpose_answer_does_not_apply_to_same_named_servers() {
     let overlay = "namespace: shop\nresources: [../base]\n";
     let mixed = format!("{REDIS}---\n{}", REDIS.replace("{name: cache}", "{name: cache, namespace: web}"));
     let files = [
@@ -69,7 +69,7 @@ fn an_answer_holds_for_no_other_server_of_that_name() {
         ("prod/kustomization.yaml", overlay),
         ("odd/a \"b\"\\\n.yaml", &mixed),
     ];
-    let Some(repository) = Repository::with_tools("an_answer_holds_for_no_other_server_of_that_name", &files) else {
+    let Some(repository) = Repository::with_tools("purpose_answer_does_not_apply_to_same_named_servers", &files) else {
         return;
     };
     answer(&repository, "", b"store\ncache\n\x04");

@@ -10,7 +10,7 @@ const PRINT_LINK: (&str, &str) = ("c/templates/fail.yaml", r#"{{ fail (.Files.Ge
 const PRINT_VALUE: (&str, &str) = ("c/templates/fail.yaml", "{{ fail (toString .Values.a) }}");
 
 #[test]
-fn a_link_in_a_chart_stays_inside() {
+fn chart_symlink_cannot_leave_the_repository() {
     for target in ["../../outside/private.yaml", "../.git/config"] {
         let case = Case::new(&[PRINT_LINK, (".git/config", PRIVATE)]);
         case.chart("c").link("c/link", target).is_refused(OUT);
@@ -23,14 +23,14 @@ fn a_link_in_a_chart_stays_inside() {
 }
 
 #[test]
-fn a_chart_at_the_top_does_not_see_the_folder_of_git() {
+fn chart_at_the_repository_root_cannot_read_dot_git() {
     let template = r#"{{ fail (print "<" (.Files.Get ".git/config") ">") }}"#;
     let case = Case::new(&[("templates/fail.yaml", template), ("templates/pod.yaml", POD), (".git/config", PRIVATE)]);
     case.write("Chart.yaml", "apiVersion: v2\nname: c\nversion: 1.0.0").is_refused("<>");
 }
 
 #[test]
-fn links_inside_the_repository_and_ignored_ones_do_no_harm() {
+fn internal_and_helmignored_symlinks_are_allowed() {
     let case = Case::new(&[("common/pod.tpl", POD), ("c/.helmignore", "venv/\n"), ("c/venv/a", "")]);
     case.chart("c").link("c/templates/more.yaml", "../../common/pod.tpl").link("c/up", "..");
     case.link("c/venv/python", "/bin/sh").is_judged("c/Chart.yaml", 2);
@@ -40,7 +40,7 @@ fn links_inside_the_repository_and_ignored_ones_do_no_harm() {
 }
 
 #[test]
-fn links_that_repeat_a_folder_without_end_are_refused() {
+fn exponential_symlink_expansion_hits_the_file_limit() {
     let case = Case::new(&[]);
     case.chart("c").link("c/files", "../.0");
     for level in 0..8 {
@@ -54,14 +54,14 @@ fn links_that_repeat_a_folder_without_end_are_refused() {
 }
 
 #[test]
-fn a_dependency_stays_inside() {
+fn file_dependency_cannot_leave_the_repository() {
     let case = Case::new(&[("../outside/d/templates/fail.yaml", &format!("{{{{ fail \"{PRIVATE}\" }}}}"))]);
     let dependency = "dependencies: [{name: d, version: 1.0.0, repository: 'file://../../outside/d'}]";
     case.chart("../outside/d").chart("c").write("c/requirements.yaml", dependency).is_refused(OUT);
 }
 
 #[test]
-fn the_paths_of_a_kustomization_stay_inside() {
+fn kustomization_paths_cannot_leave_the_repository() {
     let up = "../".repeat(40);
     for rest in [
         "configMapGenerator: [{name: a, envs: [../outside/private.yaml]}]",
@@ -96,7 +96,7 @@ fn a_chart_name_with_dots_is_rendered_and_leaves_no_file() {
 }
 
 #[test]
-fn the_values_file_of_a_release_stays_inside() {
+fn release_values_file_cannot_leave_the_repository() {
     let application = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: a}\n\
                        spec: {source: {path: c, helm: {valueFiles: [FILE]}}}";
     for file in ["../../outside/private.yaml", "/.git/config", "../link"] {
@@ -108,7 +108,7 @@ fn the_values_file_of_a_release_stays_inside() {
 }
 
 #[test]
-fn the_paths_of_the_settings_stay_inside() {
+fn settings_paths_cannot_leave_the_repository() {
     for settings in [
         "[[chart]]\npath = 'c'\nvalues = ['../outside/private.yaml']",
         "[[chart]]\npath = '../outside/c'",
@@ -130,7 +130,7 @@ fn the_paths_of_the_settings_stay_inside() {
 }
 
 #[test]
-fn a_search_follows_no_link_out() {
+fn directory_walk_does_not_follow_symlinks_out_of_the_repository() {
     for (link, target) in [("pod.yaml", "../outside/given.yaml"), ("up", "../outside")] {
         let case = Case::new(&[("own.yaml", POD)]);
         case.link(link, target);
@@ -148,7 +148,7 @@ fn a_search_follows_no_link_out() {
 }
 
 #[test]
-fn a_place_that_the_user_names_may_be_used() {
+fn outside_path_is_allowed_if_given_on_the_command_line() {
     let case = Case::new(&[("../shared/kustomization.yaml", "resources: [pod.yaml]"), ("../shared/pod.yaml", POD)]);
     case.write("prod/kustomization.yaml", "resources: [../../shared]").is_refused(OUT);
     case.is_judged(". ../shared", 1);
@@ -158,7 +158,7 @@ fn a_place_that_the_user_names_may_be_used() {
 }
 
 #[test]
-fn without_git_an_overlay_finds_its_base_and_nothing_else() {
+fn overlay_without_git_can_read_its_base_but_not_outside_paths() {
     let case = Case::new(&[("base/kustomization.yaml", "resources: [pod.yaml]"), ("base/pod.yaml", POD)]);
     fs::remove_dir(case.repository.root().join(".git")).unwrap();
     case.write("prod/kustomization.yaml", "resources: [../base]").is_judged("prod", 1);

@@ -11,7 +11,7 @@ const POLICY: &str =
     "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: a}\nspec: {extends: production}\n";
 
 #[test]
-fn a_changed_file_is_never_an_option() {
+fn changed_file_name_is_never_parsed_as_an_option() {
     for name in ["--no-exit-codes", "--exclude=pod.yaml", "--help", "-h"] {
         let case = Case::new(&[("pod.yaml", POD), (name, "")]);
         assert_eq!(case.run(&format!("check --changed {name} pod.yaml")).code, 14, "{name}");
@@ -23,7 +23,7 @@ fn a_changed_file_is_never_an_option() {
 }
 
 #[test]
-fn a_file_cancels_no_option() {
+fn file_named_like_an_option_does_not_disable_the_option() {
     let case = Case::new(&[("pod.yaml", POD), ("broken.yaml", "apiVersion: v1\nkind: Pod\n a: ["), ("--strict", "")]);
     assert_eq!(case.run("check . --strict").code, 2);
     assert_eq!(case.run("check --strict -- .").code, 1);
@@ -90,7 +90,7 @@ fn the_action_takes_its_settings_from_the_base_branch() {
 }
 
 #[test]
-fn settings_that_only_the_change_has_do_not_count() {
+fn settings_added_by_the_change_are_ignored() {
     let case = clone_of(&[("README.md", "")]);
     case.write("pod.yaml", POD).write("plimsoll.toml", "paths = ['README.md']");
     assert_eq!(run_action(&case, "base", "").code, 14);

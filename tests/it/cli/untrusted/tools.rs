@@ -27,7 +27,7 @@ fn a_release_name_is_never_an_option_of_helm() {
 }
 
 #[test]
-fn a_release_of_argo_cd_gives_helm_no_option() {
+fn argo_cd_application_cannot_inject_helm_options() {
     let option = "'--post-renderer=REPOSITORY/mark.sh'";
     let application = format!(
         "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: a}}\nspec:\n  source:\n    \
@@ -50,7 +50,7 @@ fn plugins_are_refused_in_every_form() {
 }
 
 #[test]
-fn a_generator_that_is_built_is_refused() {
+fn generator_built_by_a_kustomization_is_refused() {
     let to_helm = "[{op: replace, path: /kind, value: HelmChartInflationGenerator}, {op: add, path: /name, value: c}, \
                    {op: add, path: /releaseName, value: --post-renderer=REPOSITORY/mark.sh}]";
     for (patch, uses) in [
@@ -79,7 +79,7 @@ fn plain_generators_and_transformers_are_applied() {
 }
 
 #[test]
-fn keys_that_go_folds_are_refused() {
+fn non_ascii_kustomization_keys_are_refused() {
     for rest in [
         "helmChart\u{17f}: [{name: c, releaseName: --post-renderer=REPOSITORY/mark.sh}]",
         "configMapGenerator: [{name: a, file\u{17f}: [a=URL/pod.yaml]}]",
@@ -91,7 +91,7 @@ fn keys_that_go_folds_are_refused() {
 }
 
 #[test]
-fn remote_parts_wait_for_the_flag() {
+fn remote_kustomization_parts_need_allow_download() {
     for rest in [
         "bases: [URL/pod.yaml]",
         "helmCharts: [{name: d, releaseName: r, repo: URL}]",
@@ -127,14 +127,14 @@ fn a_remote_schema_is_not_fetched() {
 }
 
 #[test]
-fn a_comma_in_the_name_of_a_values_file_names_no_second_file() {
+fn comma_in_a_values_file_name_is_not_a_separator() {
     let case = overlay("helmCharts: [{name: c, releaseName: r, additionalValuesFiles: ['a,OUTSIDE/private.yaml']}]");
     case.write(&format!("a,{}/private.yaml", case.outside().display()), "a: own").write("a", "");
     case.write("charts/c/templates/fail.yaml", "{{ fail .Values.a }}").is_refused("own");
 }
 
 #[test]
-fn a_program_of_the_repository_is_not_taken_for_a_tool() {
+fn relative_path_entries_are_not_searched_for_tools() {
     let case = overlay(CHART);
     for name in ["helm", "kustomize", "bin/kubectl"] {
         case.write_program(name, ": >OUTSIDE/ran");

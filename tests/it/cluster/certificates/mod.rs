@@ -104,8 +104,8 @@ fn another_replica_completes_the_renewal_of_a_killed_leader() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_certificate_of_the_script_is_taken_over_and_stays_trusted() {
-    const TEST: &str = "a_certificate_of_the_script_is_taken_over_and_stays_trusted";
+fn self_signed_script_certificate_is_replaced_and_its_ca_stays_trusted() {
+    const TEST: &str = "self_signed_script_certificate_is_replaced_and_its_ca_stays_trusted";
     let Some(cluster) = with_controllers(TEST) else { return };
     let mut installation = Installation::new(cluster, "taken-over");
     let made = installation.folder.join("made");
@@ -129,8 +129,8 @@ fn a_certificate_of_the_script_is_taken_over_and_stays_trusted() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn missing_rights_and_a_missing_secret_are_named_until_they_are_there() {
-    const TEST: &str = "missing_rights_and_a_missing_secret_are_named_until_they_are_there";
+fn missing_rbac_or_secret_is_logged_and_blocks_readiness_until_fixed() {
+    const TEST: &str = "missing_rbac_or_secret_is_logged_and_blocks_readiness_until_fixed";
     let Some(cluster) = shared(TEST) else { return };
     let mut installation = Installation::new(cluster, "no-rights");
     installation.start(0);
@@ -170,8 +170,8 @@ fn aged_secret(namespace: &str, days: i64) -> serde_json::Value {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn time_alone_renews_a_certificate_and_drops_a_replaced_authority() {
-    const TEST: &str = "time_alone_renews_a_certificate_and_drops_a_replaced_authority";
+fn aged_certificate_is_renewed_and_a_replaced_ca_is_dropped() {
+    const TEST: &str = "aged_certificate_is_renewed_and_a_replaced_ca_is_dropped";
     let Some(cluster) = shared(TEST) else { return };
     for (name, days) in [("renewed-yesterday", 1), ("due-for-renewal", 250)] {
         let mut installation = Installation::new(cluster, name);

@@ -94,9 +94,9 @@ fn secret_with_keys() -> Value {
 }
 
 #[test]
-fn the_secret_is_served_and_not_rewritten() {
+fn tls_secret_of_an_earlier_release_is_served_and_not_rewritten() {
     let secret = secret_with_keys();
-    let Some(cluster) = shared("the_secret_is_served_and_not_rewritten") else { return };
+    let Some(cluster) = shared("tls_secret_of_an_earlier_release_is_served_and_not_rewritten") else { return };
     let mut installation = Installation::new(cluster, NAMESPACE);
     cluster.kubectl(&["create", "-f", "-"], &secret.to_string()).done();
     let version = || cluster.get("secret", NAMESPACE, SECRET)["metadata"]["resourceVersion"].take();

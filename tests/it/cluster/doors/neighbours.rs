@@ -9,8 +9,8 @@ use crate::cluster::webhook::{baseline, production};
 const OFFICIAL_CONF: &str = include_str!("../../../fixtures/releases/official-conf.yaml");
 
 #[test]
-fn a_config_map_that_comes_after_its_one_workload_gets_the_line() {
-    let Some(webhook) = baseline("a_config_map_that_comes_after_its_one_workload_gets_the_line") else { return };
+fn config_map_created_after_its_only_workload_gets_maxmemory() {
+    let Some(webhook) = baseline("config_map_created_after_its_only_workload_gets_maxmemory") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("delivered");
     let objects = without_namespace(OFFICIAL_CONF);

@@ -7,9 +7,9 @@ use crate::cluster::manifests::Release;
 use crate::cluster::webhook::{baseline, production};
 
 #[test]
-fn an_exempt_user_passes_where_the_policy_of_the_workload_says_so() {
+fn exempt_user_is_exempt_only_for_workloads_that_the_policy_matches() {
     const ROBOT: &str = "system:serviceaccount:platform:robot";
-    let Some(webhook) = baseline("an_exempt_user_passes_where_the_policy_of_the_workload_says_so") else { return };
+    let Some(webhook) = baseline("exempt_user_is_exempt_only_for_workloads_that_the_policy_matches") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("exempt");
     let args = ["create", "rolebinding", "robot", "--clusterrole=admin", "-n", &namespace];
@@ -41,8 +41,8 @@ fn an_exempt_user_passes_where_the_policy_of_the_workload_says_so() {
 
 /// Works without us: the API server does not even ask.
 #[test]
-fn the_label_that_breaks_the_glass_holds_for_pods_too() {
-    let Some(webhook) = production("the_label_that_breaks_the_glass_holds_for_pods_too") else { return };
+fn namespace_label_mode_off_also_exempts_bare_pods() {
+    let Some(webhook) = production("namespace_label_mode_off_also_exempts_bare_pods") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("broken-glass");
     denied(cluster, &namespace, &bare("cart", &too_much()), &[]);
@@ -54,7 +54,7 @@ fn the_label_that_breaks_the_glass_holds_for_pods_too() {
 
 /// An error in a policy is told to who applies it, by the shipped configuration.
 #[test]
-fn a_policy_with_a_diagnostic_is_refused() {
+fn policy_with_an_unknown_rule_is_denied() {
     let Some(webhook) = baseline("a_policy_with_a_error_is_refused") else { return };
     let policy = json!({
         "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "mistaken"},

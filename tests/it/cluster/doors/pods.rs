@@ -25,8 +25,8 @@ fn a_bare_pod_is_patched_and_denied_as_a_workload() {
 
 /// What a VerticalPodAutoscaler does: the controller's template stays, the Pod gets other limits on its way in.
 #[test]
-fn a_child_follows_a_limit_that_another_webhook_changes() {
-    let Some(webhook) = baseline("a_child_follows_a_limit_that_another_webhook_changes") else { return };
+fn pod_maxmemory_follows_a_limit_changed_by_another_webhook() {
+    let Some(webhook) = baseline("pod_maxmemory_follows_a_limit_changed_by_another_webhook") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("autoscaled");
     let _vpa = OtherHook::start(cluster, "aaa-autoscaler", &namespace, POD, "512Mi");
@@ -54,8 +54,8 @@ fn a_child_follows_a_limit_that_another_webhook_changes() {
 
 /// One that runs after ours is no reason for a maxmemory that does not fit: the API server asks us again.
 #[test]
-fn a_webhook_that_runs_later_is_followed() {
-    let Some(webhook) = baseline("a_webhook_that_runs_later_is_followed") else { return };
+fn maxmemory_follows_a_limit_set_by_a_later_webhook() {
+    let Some(webhook) = baseline("maxmemory_follows_a_limit_set_by_a_later_webhook") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("reinvoked");
     let _later = OtherHook::start(cluster, "zzz-later", &namespace, SET, "2Gi");
@@ -84,8 +84,8 @@ fn limit_range(memory: &str) -> String {
 }
 
 #[test]
-fn a_limit_range_gives_the_limit_and_pods_follow_it() {
-    let Some(webhook) = baseline("a_limit_range_gives_the_limit_and_pods_follow_it") else { return };
+fn pod_maxmemory_follows_the_limit_range_default() {
+    let Some(webhook) = baseline("pod_maxmemory_follows_the_limit_range_default") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("limit-range");
     cluster.apply(&namespace, &limit_range("1Gi"));
@@ -114,8 +114,8 @@ fn a_limit_range_gives_the_limit_and_pods_follow_it() {
 }
 
 #[test]
-fn a_resize_may_not_go_below_what_an_idle_server_needs() {
-    const TEST: &str = "a_resize_may_not_go_below_what_an_idle_server_needs";
+fn pod_resize_below_maxmemory_plus_overhead_is_denied() {
+    const TEST: &str = "pod_resize_below_maxmemory_plus_overhead_is_denied";
     let Some(webhook) = production(TEST) else { return };
     let cluster = webhook.cluster;
     if cluster.is_older_than(33, TEST) {
@@ -175,8 +175,8 @@ fn ephemeral_containers_and_the_removal_of_finalizers_pass() {
 
 /// The template stood before Plimsoll came; a denied Pod would turn the drain of a node into an outage.
 #[test]
-fn pods_of_a_template_that_would_be_denied_are_made_all_the_same() {
-    let Some(cluster) = with_controllers("pods_of_a_template_that_would_be_denied_are_made_all_the_same") else {
+fn pods_of_an_existing_noncompliant_template_are_admitted_unchanged() {
+    let Some(cluster) = with_controllers("pods_of_an_existing_noncompliant_template_are_admitted_unchanged") else {
         return;
     };
     let webhook = Webhook::start(cluster, "children", &["--profile", "production"]);

@@ -46,8 +46,8 @@ fn await_claim(cluster: &ControlPlane, namespace: &str) {
 }
 
 #[test]
-fn a_restore_brings_back_what_was_ours_and_derives_nothing_new() {
-    let Some(webhook) = production("a_restore_brings_back_what_was_ours_and_derives_nothing_new") else { return };
+fn restore_keeps_owned_values_and_derives_no_new_maxmemory() {
+    let Some(webhook) = production("restore_keeps_owned_values_and_derives_no_new_maxmemory") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("restored");
     let release = with_claim(&Release::new("ledger").args);
@@ -73,8 +73,8 @@ fn a_restore_brings_back_what_was_ours_and_derives_nothing_new() {
 
 /// A claim is no proof that it ran so: anybody can make one.
 #[test]
-fn a_restore_of_what_would_be_denied_is_denied() {
-    let Some(webhook) = production("a_restore_of_what_would_be_denied_is_denied") else { return };
+fn restore_of_a_noncompliant_workload_is_denied() {
+    let Some(webhook) = production("restore_of_a_noncompliant_workload_is_denied") else { return };
     let cluster = webhook.cluster;
     let namespace = cluster.namespace("restored-wrong");
     let release = with_claim(&too_much());

@@ -51,8 +51,8 @@ fn is_later_page(request: &str) -> bool {
 }
 
 #[test]
-fn what_passes_in_the_end_changes_nothing() {
-    let Some(cluster) = shared("what_passes_in_the_end_changes_nothing") else { return };
+fn transient_list_errors_are_retried_and_change_no_finding() {
+    let Some(cluster) = shared("transient_list_errors_are_retried_and_change_no_finding") else { return };
     let namespace = many_services(cluster, "faults-passing");
     let whole = findings(&audit(&cluster.kubeconfig(), &namespace, &[]));
     assert!(whole.iter().any(|(rule, _)| rule == REQUEST), "{whole:?}");
@@ -70,8 +70,8 @@ fn what_passes_in_the_end_changes_nothing() {
 }
 
 #[test]
-fn part_of_a_list_is_none() {
-    let Some(cluster) = shared("part_of_a_list_is_none") else { return };
+fn partially_read_list_is_treated_as_unknown() {
+    let Some(cluster) = shared("partially_read_list_is_treated_as_unknown") else { return };
     let namespace = many_services(cluster, "faults-lasting");
     for (fault, says) in [(Fault::Hang, "no answer within 2s"), (Fault::Cut, "the API server answered 502")] {
         let proxy = FaultyProxy::start(cluster, move |request| is_later_page(request).then_some(fault));
@@ -87,8 +87,8 @@ fn part_of_a_list_is_none() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn watches_that_break_off_lose_no_report_and_write_none_twice() {
-    const TEST: &str = "watches_that_break_off_lose_no_report_and_write_none_twice";
+fn interrupted_watches_neither_lose_nor_rewrite_reports() {
+    const TEST: &str = "interrupted_watches_neither_lose_nor_rewrite_reports";
     let Some((cluster, _turn)) = cluster_of_reports(TEST) else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("faults-watching");
@@ -125,8 +125,8 @@ fn watches_that_break_off_lose_no_report_and_write_none_twice() {
 
 /// Reviews are answered by the profile until the policies were listed, and an administrator hears of it.
 #[test]
-fn a_slow_api_server_at_the_start_is_told() {
-    let Some(cluster) = shared("a_slow_api_server_at_the_start_is_told") else { return };
+fn hanging_policy_list_at_startup_shows_in_log_and_metrics() {
+    let Some(cluster) = shared("hanging_policy_list_at_startup_shows_in_log_and_metrics") else { return };
     let proxy = FaultyProxy::start(cluster, |request| request.contains("/redispolicies?").then_some(Fault::Hang));
     let folder = tempfile::tempdir().unwrap();
     let mut serving = Serving::start_at(&proxy.kubeconfig, folder.path(), &[]);
@@ -141,8 +141,8 @@ fn a_slow_api_server_at_the_start_is_told() {
 
 /// Whichever of the two was not written yet when the process ended.
 #[test]
-fn a_restart_between_an_event_and_its_report_loses_none_and_doubles_none() {
-    const TEST: &str = "a_restart_between_an_event_and_its_report_loses_none_and_doubles_none";
+fn restart_between_event_and_report_writes_each_exactly_once() {
+    const TEST: &str = "restart_between_event_and_report_writes_each_exactly_once";
     let Some((cluster, _turn)) = cluster_of_reports(TEST) else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("faults-events");

@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::{ROOT, cluster, dry_run, exception, policy};
 
 #[test]
-fn the_definitions_take_what_is_shipped_and_refuse_what_is_wrong_by_themselves() {
-    const TEST: &str = "the_definitions_take_what_is_shipped_and_refuse_what_is_wrong_by_themselves";
+fn crd_schemas_accept_shipped_policies_and_reject_invalid_objects() {
+    const TEST: &str = "crd_schemas_accept_shipped_policies_and_reject_invalid_objects";
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     for name in ["baseline", "production", "cache"] {
         let file = Path::new(ROOT).join(format!("policies/{name}.yaml"));

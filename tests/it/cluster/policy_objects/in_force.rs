@@ -51,8 +51,8 @@ fn condition(cluster: &ControlPlane, kind: &str, name: &str, condition: &str, ex
 }
 
 #[test]
-fn a_policy_is_in_force_soon_after_it_is_applied() {
-    let Some((cluster, _turn)) = cluster("a_policy_is_in_force_soon_after_it_is_applied") else { return };
+fn policy_and_exception_changes_take_effect_without_a_restart() {
+    let Some((cluster, _turn)) = cluster("policy_and_exception_changes_take_effect_without_a_restart") else { return };
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let handle = runtime.block_on(serve(cluster));
     register(cluster, &handle);
@@ -70,8 +70,8 @@ fn a_policy_is_in_force_soon_after_it_is_applied() {
 }
 
 #[test]
-fn a_policy_shows_the_mode_that_holds() {
-    let Some((cluster, _turn)) = cluster("a_policy_shows_the_mode_that_holds") else { return };
+fn policy_status_shows_the_effective_mode() {
+    let Some((cluster, _turn)) = cluster("policy_status_shows_the_effective_mode") else { return };
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let handle = runtime.block_on(async { serve_in(cluster, follower(cluster, None).await, Mode::Warn).await });
     for (name, mode, holds) in [("eager", "enforce", "warn"), ("shy", "observe", "observe")] {
@@ -88,8 +88,8 @@ fn a_policy_shows_the_mode_that_holds() {
 
 /// The API server answers everybody but the one who follows it.
 #[test]
-fn what_is_in_force_stays_while_the_api_server_is_away() {
-    const TEST: &str = "what_is_in_force_stays_while_the_api_server_is_away";
+fn policies_stay_in_force_while_the_api_server_is_unreachable() {
+    const TEST: &str = "policies_stay_in_force_while_the_api_server_is_unreachable";
     let Some((cluster, _turn)) = cluster(TEST) else { return };
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut gate = runtime.block_on(Gate::open(cluster));

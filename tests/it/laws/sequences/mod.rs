@@ -354,33 +354,33 @@ fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
 }
 
 #[test]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_under_baseline() {
+fn random_updates_add_no_restart_and_keep_maxmemory_under_baseline() {
     walk_all("baseline", &["workload"], Random::for_test(0));
 }
 
 #[test]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_under_production() {
+fn random_updates_add_no_restart_and_keep_maxmemory_under_production() {
     walk_all("production", &["workload"], Random::for_test(1));
 }
 
 #[test]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_under_resilient() {
+fn random_updates_add_no_restart_and_keep_maxmemory_under_resilient() {
     walk_all("resilient", &["workload"], Random::for_test(1));
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans() {
+fn random_updates_add_no_restart_and_keep_maxmemory_with_plans() {
     walk_all("baseline", &["pods"], Random::for_test(0));
 }
 
 #[test]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_while_the_way_changes() {
+fn random_updates_add_no_restart_and_keep_maxmemory_while_write_to_changes() {
     walk_all("production", &["pods", "workload"], Random::for_test(1));
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans_under_resilient() {
+fn random_updates_add_no_restart_and_keep_maxmemory_with_plans_under_resilient() {
     walk_all("resilient", &["pods"], Random::for_test(1));
 }

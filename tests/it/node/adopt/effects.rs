@@ -91,10 +91,10 @@ fn says(ran: &Ran, code: i32, words: &str) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn an_adoption_causes_only_what_its_plan_says() {
+fn adopt_has_only_the_effects_listed_in_its_plan() {
     static OWN: OnceLock<Result<Node, String>> = OnceLock::new();
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
-    let Some(node) = start_once(&OWN, "effects", "an_adoption_causes_only_what_its_plan_says") else { return };
+    let Some(node) = start_once(&OWN, "effects", "adopt_has_only_the_effects_listed_in_its_plan") else { return };
     let fleet = Fleet { node, clients: Vec::new() };
     node.cluster.namespace(NAMESPACE);
     node.cluster.apply(NAMESPACE, &manifests());

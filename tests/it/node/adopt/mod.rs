@@ -211,10 +211,10 @@ fn has_step(plan: &BTreeMap<String, Value>, name: &str, step: &str, words: &str)
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn a_fleet_is_bounded_without_a_restart() {
+fn adopt_sets_maxmemory_on_a_fleet_without_a_restart() {
     static OWN: OnceLock<Result<Node, String>> = OnceLock::new();
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
-    let Some(node) = start_once(&OWN, "adopt", "a_fleet_is_bounded_without_a_restart") else { return };
+    let Some(node) = start_once(&OWN, "adopt", "adopt_sets_maxmemory_on_a_fleet_without_a_restart") else { return };
     let fleet = Fleet::start(node);
     let runs = fleet.runs();
 

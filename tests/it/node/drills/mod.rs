@@ -28,12 +28,12 @@ type Drill = (&'static str, fn(&Site));
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_first_step_ends_each_outage() {
+fn first_suggested_step_resolves_each_outage() {
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
-    let Some(node) = &start_own("drills", "the_first_step_ends_each_outage") else { return };
+    let Some(node) = &start_own("drills", "first_suggested_step_resolves_each_outage") else { return };
     let plain = [crashes::DRILLS, running::DRILLS, steps::DRILLS].concat();
     let mut drills: Vec<(Drill, Option<&str>)> = plain.into_iter().map(|drill| (drill, None)).collect();
-    for helm in helms("the_first_step_ends_each_outage") {
+    for helm in helms("first_suggested_step_resolves_each_outage") {
         drills.extend(deployed::DRILLS.iter().map(|drill| (*drill, Some(helm))));
     }
     if let Ok(names) = std::env::var("PLIMSOLL_DRILLS") {

@@ -53,8 +53,8 @@ fn write(site: &Site) -> Attempt {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn the_scripts_accept_the_new_master() {
-    const TEST: &str = "the_scripts_accept_the_new_master";
+fn redis_ha_scripts_accept_the_new_master_after_dead_master_recovery() {
+    const TEST: &str = "redis_ha_scripts_accept_the_new_master_after_dead_master_recovery";
     let Some(release) = rendered_charts(TEST).into_iter().find(|it| it.name == "redis-ha") else { return };
     let programs = match find_programs() {
         Ok(programs) => programs,

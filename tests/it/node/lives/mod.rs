@@ -136,8 +136,8 @@ fn assert_right(name: &str) {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
-fn all_together_make_the_table_of_the_docs() {
-    let Some(node) = shared("all_together_make_the_table_of_the_docs") else { return };
+fn lifecycle_results_match_the_documented_table() {
+    let Some(node) = shared("lifecycle_results_match_the_documented_table") else { return };
     let next = AtomicUsize::new(0);
     thread::scope(|scope| {
         for _ in 0..AT_ONCE {
@@ -153,7 +153,7 @@ fn all_together_make_the_table_of_the_docs() {
 }
 
 #[test]
-fn every_file_is_a_life() {
+fn every_lifecycle_fixture_is_registered_and_parses() {
     let files = std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<String> = files
         .filter(|file| file.extension().is_some_and(|ending| ending == "yaml"))

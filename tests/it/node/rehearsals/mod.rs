@@ -119,10 +119,10 @@ pub(super) fn find_programs() -> Result<Vec<PathBuf>, String> {
 }
 
 #[test]
-fn printed_steps_keep_the_keys_and_the_client() {
+fn printed_steps_preserve_keys_and_client_access() {
     let programs = match find_programs() {
         Ok(programs) => programs,
-        Err(why) => return left_out("printed_steps_keep_the_keys_and_the_client", &format!("no node ({why})")),
+        Err(why) => return left_out("printed_steps_preserve_keys_and_client_access", &format!("no node ({why})")),
     };
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
     let node = &Node::start_with("rehearsals", &programs);

@@ -18,13 +18,13 @@ use crate::node::{BUSY, Node};
 use crate::support::command::root;
 use crate::support::left_out::left_out;
 
-const TEST: &str = "fix_and_its_steps_keep_a_set_with_sentinels";
+const TEST: &str = "suggested_fixes_and_steps_preserve_the_keys_of_a_sentinel_set";
 const PASSWORD: &str = "a-password-of-the-tests";
 /// The most rollouts that the edits of `fix` may take.
 const MOST_ROLLOUTS: usize = 8;
 
 #[test]
-fn fix_and_its_steps_keep_a_set_with_sentinels() {
+fn suggested_fixes_and_steps_preserve_the_keys_of_a_sentinel_set() {
     let programs = match find_programs() {
         Ok(programs) => programs,
         Err(why) => return left_out(TEST, &format!("no node ({why})")),
