@@ -9,7 +9,7 @@ use crate::manifests::ManifestWorkload;
 /// A workload with one chain of Helm, Flux or Argo CD objects that deploy it. If several clusters deploy the same
 /// files, each gets its own value.
 pub(super) struct DeployedWorkload<'a> {
-    /// The workload's index in `Side::workloads`.
+    /// The workload's index in `ProjectState::workloads`.
     pub(super) index: usize,
     pub(super) workload: &'a ManifestWorkload<'a>,
     pub(super) deployers: DeployerChain<'a>,

@@ -128,7 +128,7 @@ fn is_only_memory_increase(old: &Workload, new: &Workload) -> bool {
 }
 
 /// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency. Findings of the
-/// rulesets up to `Ruleset::OF_CHANGES` then always count for the exit code.
+/// rulesets up to `Ruleset::FOR_CHECK_BEFORE` then always count for the exit code.
 pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
     decisions.retain(|DetailedFinding { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED

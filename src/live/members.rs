@@ -1,4 +1,4 @@
-//! Converts query results into the `Member`s (servers and Sentinels) that the diagnosis evaluates.
+//! Converts query results into the `RedisInstance`s (servers and Sentinels) that the diagnosis evaluates.
 
 use super::answers::QueryResult;
 use super::pods::RunningPod;

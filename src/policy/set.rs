@@ -333,7 +333,7 @@ impl Policies {
         is_lower.then(|| Self { is_preview: true, ..self.clone() })
     }
 
-    /// Returns true if these policies come from [`Self::to_preview`].
+    /// Returns true if these policies come from [`Self::to_enforce_preview`].
     pub(crate) fn is_preview(&self) -> bool {
         self.is_preview
     }

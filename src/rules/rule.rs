@@ -104,10 +104,10 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
     /// Adds the findings that need only the model. A rule that reads a scene adds none.
     fn check_model(&self, _context: &Context, _findings: &mut Vec<Violation>, _workload: &Workload) {}
 
-    /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_unnamed`] does.
+    /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_object_without_workload`] does.
     fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
-    /// Describes a fix in terms of an operator's custom resource, as [`ModelRule::describe_in_resource`] does.
+    /// Describes a fix in terms of an operator's custom resource, as [`ModelRule::describe_fix_for_custom_resource`] does.
     fn describe_fix_for_custom_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }

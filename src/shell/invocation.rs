@@ -1,4 +1,4 @@
-//! A command line that is run in a container. The result depends only on the command and on the [`World`].
+//! A command line that is run in a container. The result depends only on the command and on the [`ContainerAtStartup`].
 
 use super::run::call::ExpandedCommand;
 use super::run::files::ContainerFiles;

@@ -140,7 +140,7 @@ impl ReportObject {
 
 impl StoredReport {
     pub(super) fn from_object(object: &DynamicObject) -> Self {
-        // Deserializing into `ObjectReport` drops the timestamps, so they are not part of the digest.
+        // Deserializing into `PolicyReportObject` drops the timestamps, so they are not part of the digest.
         let report: PolicyReportObject = serde_json::from_value(object.data.clone()).unwrap_or_default();
         let owner = match object.owner_references() {
             [owner] => (owner.name.as_str(), owner.uid.as_str()),

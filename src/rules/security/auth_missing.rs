@@ -129,7 +129,7 @@ fn add_password_rollout_risks(scene: &Scene, mut finding: Violation, has_sentine
              (`plimsoll explain auth-missing` has the steps), and {clients}"
         ));
     }
-    // The webhook's warning omits the risk that `Violation::risk` sets, so the planned stop is added as a remark.
+    // The webhook's warning omits the risk that `Violation::with_risk_of_advice` sets, so the planned stop is added as a remark.
     if context.old.is_some() {
         finding.remarks.push(ViolationRemark::Risk(PLANNED_STOP.to_owned()));
     }

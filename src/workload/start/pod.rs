@@ -111,7 +111,7 @@ impl<'a> PodContext<'a> {
         })
     }
 
-    /// Runs a sidecar's simulation on a separate budget, by [`Meter::run_apart`]. The texts that it caches are dropped
+    /// Runs a sidecar's simulation on a separate budget, by [`Meter::run_on_sidecar_budget`]. The texts that it caches are dropped
     /// afterwards.
     pub(super) fn run_on_sidecar_budget<T>(
         &self,

@@ -30,7 +30,7 @@ impl QueryLog {
     }
 }
 
-/// A `World` that forwards each query to another `World` and records the result.
+/// A `ContainerAtStartup` that forwards each query to another `ContainerAtStartup` and records the result.
 pub(super) struct QueryRecorder<'a> {
     world: &'a dyn ContainerAtStartup,
     /// The queries so far; `None` once the log exceeds `MAX_BYTES`.
@@ -85,7 +85,7 @@ impl<'a> QueryRecorder<'a> {
     }
 }
 
-// The lint ensures that every `World` method is overridden, since a default method would not be recorded.
+// The lint ensures that every `ContainerAtStartup` method is overridden, since a default method would not be recorded.
 #[deny(clippy::missing_trait_methods)]
 impl ContainerAtStartup for QueryRecorder<'_> {
     fn budget_meter(&self) -> &Meter {

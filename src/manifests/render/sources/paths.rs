@@ -1,5 +1,5 @@
 //! Pairs a path as the user would write it with its canonical form. Paths that appear in the user's files are resolved
-//! only here, and only inside the `Boundary`, the folders that Plimsoll may read.
+//! only here, and only inside the `PathBoundary`, the folders that Plimsoll may read.
 
 use std::fs::{self, DirEntry};
 use std::path::{Component, Path, PathBuf};
