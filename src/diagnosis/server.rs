@@ -147,7 +147,10 @@ fn plan_certificate_reload(members: &[&RedisInstance]) -> RecoveryStep {
                 actions.push(member.build_config_set_command("tls-cert-file", file));
             }
             _ => {
-                return plan_pod_restart(members, "renew the certificate unless that is done, then restart the servers");
+                return plan_pod_restart(
+                    members,
+                    "renew the certificate unless that is done, then restart the servers",
+                );
             }
         }
     }

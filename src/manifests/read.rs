@@ -203,7 +203,12 @@ fn read_manifest_file(path: &Path, choose_retention: Option<RetentionChooser>) -
     let error = match read_bounded::read_file(path) {
         // A pipe, as in `check <(helm template …)`, can't be read again.
         Ok(bytes) => {
-            return decode_and_parse_manifests(&name, Some(path).filter(|path| path.is_file()), bytes, choose_retention);
+            return decode_and_parse_manifests(
+                &name,
+                Some(path).filter(|path| path.is_file()),
+                bytes,
+                choose_retention,
+            );
         }
         Err(error) => error,
     };

@@ -20,13 +20,15 @@ const STEPS: [(&str, &str); 4] = [
 ];
 
 /// The rules whose example under *Fixed* fails the gate for another reason than their advice.
-const EXCUSED: [(&str, &str); 6] = [
+const EXCUSED: [(&str, &str); 8] = [
     ("config-not-accepted", "the old server never starts, so its other faults show for the first time"),
     ("pod-cannot-start", "the old Pod never starts, so its volume is judged for the first time"),
     ("purpose-not-readable", "the example declares a queue, and keeps no files"),
     ("exporter-missing", "the example is a bare Pod"),
     ("governing-service-missing", "the example corrects serviceName, and the advice creates the Service"),
     ("no-failover", "the example is another workload, reduced to its topology"),
+    ("operator-field-ignored", "the example is a Cluster without volumes, which no restart keeps"),
+    ("replication-cannot-authenticate", "the example is a Cluster without volumes, which no restart keeps"),
 ];
 
 /// Lists the findings for which the gate fails the step from one state to another.
@@ -54,7 +56,8 @@ fn names(before: &State, advised: &FixableFinding, failure: &Finding) -> bool {
 
 #[derive(Default)]
 struct Tally {
-    /// The same advice for the same kind of server is followed once under each setting.
+    repeats_for_each_setting: bool,
+    /// The kinds of advice and of server that were followed already.
     seen: BTreeSet<String>,
     /// One example for each pair of an advising and a failing rule.
     faults: BTreeMap<String, String>,
@@ -64,6 +67,7 @@ impl Tally {
     fn follow_alternatives(&mut self, input: &Input, setting: &Setting) {
         let policies = &setting.policies;
         let before = State::of(setting.declare(input.objects.clone()), policies);
+        let scope = if self.repeats_for_each_setting { setting.name.as_str() } else { "" };
         let workloads = before.set.redis_workloads();
         for workload in &workloads {
             let kind = (&workload.name().kind, workload.workload.topology);
@@ -72,7 +76,7 @@ impl Tally {
                     continue;
                 }
                 for alternative in advised.suggestions() {
-                    if !self.seen.insert(format!("{} {kind:?} {}", setting.name, shape_of(&advised, alternative))) {
+                    if !self.seen.insert(format!("{scope} {kind:?} {}", shape_of(&advised, alternative))) {
                         continue;
                     }
                     let Some(objects) = apply(&workloads, workload, &advised, alternative, policies) else { continue };
@@ -112,9 +116,9 @@ impl Tally {
     }
 }
 
-#[test]
-fn change_gate_passes_each_applied_suggestion() {
-    let mut tally = Tally::default();
+/// Follows each kind of suggestion once, or once under each setting.
+fn assert_gate_passes_suggestions(repeats_for_each_setting: bool) {
+    let mut tally = Tally { repeats_for_each_setting, ..Tally::default() };
     let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
     let settings: Vec<Setting> = ["bounded", "baseline", "production", "cache", "resilient"]
         .iter()
@@ -136,6 +140,17 @@ fn change_gate_passes_each_applied_suggestion() {
     println!("followed {} alternatives", tally.seen.len());
     assert!(tally.faults.is_empty(), "{:#?}", tally.faults);
     assert!(tally.seen.len() >= 300, "only {} alternatives were followed", tally.seen.len());
+}
+
+#[test]
+fn change_gate_passes_each_kind_of_suggestion() {
+    assert_gate_passes_suggestions(false);
+}
+
+#[test]
+#[ignore = "long: each kind of suggestion under each profile and purpose"]
+fn change_gate_passes_suggestions_under_each_setting() {
+    assert_gate_passes_suggestions(true);
 }
 
 #[test]

@@ -47,7 +47,10 @@ fn serve(folder: &Path) -> (Serving, Arc<Client>) {
 #[ignore = "long: `make test-all` runs it"]
 async fn request_floods_keep_the_webhook_within_its_memory_limit() {
     if !cfg!(target_os = "linux") {
-        return crate::support::left_out::left_out("request_floods_keep_the_webhook_within_its_memory_limit", "needs /proc");
+        return crate::support::left_out::left_out(
+            "request_floods_keep_the_webhook_within_its_memory_limit",
+            "needs /proc",
+        );
     }
     let folder = tempfile::tempdir().unwrap();
     let (serving, client) = serve(folder.path());
@@ -89,7 +92,10 @@ async fn request_floods_keep_the_webhook_within_its_memory_limit() {
 #[ignore = "long: `make test-all` runs it"]
 async fn stalled_connections_neither_block_reviews_nor_exhaust_memory() {
     if !cfg!(target_os = "linux") {
-        return crate::support::left_out::left_out("stalled_connections_neither_block_reviews_nor_exhaust_memory", "needs /proc");
+        return crate::support::left_out::left_out(
+            "stalled_connections_neither_block_reviews_nor_exhaust_memory",
+            "needs /proc",
+        );
     }
     let stalls = stalls();
     let folder = tempfile::tempdir().unwrap();

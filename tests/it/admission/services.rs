@@ -52,7 +52,8 @@ fn governing_service_warning_names_its_existing_statefulset() {
 #[test]
 fn client_services_get_no_headless_warning_or_patch() {
     let mut warned = 0;
-    for release in own_releases().into_iter().chain(corpus_releases("client_services_get_no_headless_warning_or_patch")) {
+    for release in own_releases().into_iter().chain(corpus_releases("client_services_get_no_headless_warning_or_patch"))
+    {
         let objects = release.objects();
         let governing: BTreeSet<&str> =
             objects.iter().filter_map(|object| object["spec"]["serviceName"].as_str()).collect();

@@ -99,6 +99,7 @@ fn suggested_helmfile_exclusion_includes_its_values_files() {
     for line in ["exclude = [", "\"/helmfile.yaml", "]\n"] {
         edit(&repository, "plimsoll.toml", &format!("# {line}"), line);
     }
+    repository.write("namespace.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}");
     let answer = repository.check(".");
     assert_eq!(answer.code, 0, "{}", answer.err);
 }

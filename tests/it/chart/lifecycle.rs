@@ -145,7 +145,9 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
 
 #[test]
 fn plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit() {
-    let Some(cluster) = exclusive("plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit") else { return };
+    let Some(cluster) = exclusive("plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit") else {
+        return;
+    };
     install_before_the_chart(&cluster);
     let before = certificates(&cluster);
     run_documented(&cluster, "kubectl", "docs/reference/certificates.md", "last-applied-configuration-", &[]);

@@ -181,7 +181,9 @@ fn pods_are_judged_if_the_dump_lacks_their_statefulsets() {
 /// Policies and exceptions of the cluster count as at admission.
 #[test]
 fn audit_applies_cluster_policies_and_exceptions() {
-    let Some((cluster, _turn)) = policy_objects::cluster("audit_applies_cluster_policies_and_exceptions") else { return };
+    let Some((cluster, _turn)) = policy_objects::cluster("audit_applies_cluster_policies_and_exceptions") else {
+        return;
+    };
     let namespace = two_releases(cluster, "audit-policies");
     let judged = || {
         let report = plimsoll(cluster, &["audit", "-n", &namespace, "-o", "json"]).json();

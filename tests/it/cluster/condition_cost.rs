@@ -23,7 +23,10 @@ fn stranger(containers: usize, (args, word, length): (usize, &str, usize), varia
 
 #[test]
 fn match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads() {
-    let Some(cluster) = with_controllers("match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads") else { return };
+    let Some(cluster) = with_controllers("match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads")
+    else {
+        return;
+    };
     let mut webhook = Webhook::start(cluster, "cost", &["--profile", "baseline"]);
     let namespace = webhook.namespace("cost");
     let create = |object: &str| {

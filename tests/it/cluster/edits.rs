@@ -232,7 +232,9 @@ fn overlay_follows_a_renamed_config_map_and_volume() {
 /// A chart rolls out with a checksum of its configuration: the user's new maxmemory takes effect with it.
 #[test]
 fn user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes() {
-    let Some(webhook) = baseline("user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes") else { return };
+    let Some(webhook) = baseline("user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes") else {
+        return;
+    };
     let namespace = webhook.namespace("checksum");
     let mut objects = without_namespace(OVERLAID);
     objects[3]["spec"]["template"]["metadata"]["annotations"] = json!({"checksum/config": "1"});

@@ -56,7 +56,9 @@ fn events_and_suggested_command_show_findings_omitted_from_the_warning() {
 
 #[test]
 fn events_are_emitted_once_per_revision_applied_by_a_service_account() {
-    let Some(cluster) = with_controllers("events_are_emitted_once_per_revision_applied_by_a_service_account") else { return };
+    let Some(cluster) = with_controllers("events_are_emitted_once_per_revision_applied_by_a_service_account") else {
+        return;
+    };
     let mut webhook = Webhook::start(cluster, "events", &["--profile", "baseline"]);
     let namespace = webhook.namespace("events");
     let tight = Release { args: json!(["--maxmemory", "1gb"]), request: "1Gi", ..Release::new("tight") };

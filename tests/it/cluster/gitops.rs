@@ -88,7 +88,9 @@ fn three_way_merge_shows_drift_only_for_replaced_fields() {
 /// Under the policy of docs/reference/gitops.md the manifest has to hold every value, and then a three-way merge shows nothing.
 #[test]
 fn three_way_merge_shows_no_drift_under_the_documented_gitops_policy() {
-    let Some(cluster) = with_controllers("three_way_merge_shows_no_drift_under_the_documented_gitops_policy") else { return };
+    let Some(cluster) = with_controllers("three_way_merge_shows_no_drift_under_the_documented_gitops_policy") else {
+        return;
+    };
     let policy = cluster.folder().join("replaces-nothing.yaml");
     let page = include_str!("../../../docs/reference/gitops.md");
     let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();

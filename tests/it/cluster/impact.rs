@@ -29,7 +29,11 @@ fn denied<'a>(impact: &'a Value, name: &str, when: &str) -> &'a Value {
 
 #[test]
 fn policy_impact_evaluates_a_new_policy_against_cluster_workloads() {
-    let Some((cluster, _turn)) = policy_objects::cluster("policy_impact_evaluates_a_new_policy_against_cluster_workloads") else { return };
+    let Some((cluster, _turn)) =
+        policy_objects::cluster("policy_impact_evaluates_a_new_policy_against_cluster_workloads")
+    else {
+        return;
+    };
     let namespace = two_releases(cluster, "impact-live");
     let strict = file_with_only("production", &[RULE]);
     let run = |more: &[&str]| {

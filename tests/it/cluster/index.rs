@@ -31,7 +31,9 @@ fn create_dry(webhook: &Webhook, namespace: &str, object: &Value) -> String {
 
 #[test]
 fn config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call() {
-    let Some(webhook) = production("config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call") else { return };
+    let Some(webhook) = production("config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call") else {
+        return;
+    };
     let objects = sentinels(|objects| {
         let claim = json!({"name": "data", "persistentVolumeClaim": {"claimName": "redis-data"}});
         let spec = &mut objects[2]["spec"]["template"]["spec"];

@@ -36,7 +36,10 @@ fn try_apply(cluster: &ControlPlane, namespace: &str, object: &Value) -> Ran {
 
 #[test]
 fn new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned() {
-    let Some(webhook) = webhook::production("new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned") else { return };
+    let Some(webhook) = webhook::production("new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned")
+    else {
+        return;
+    };
     let cluster = webhook.cluster;
     install(cluster);
     let namespace = cluster.namespace("custom-workloads");

@@ -78,7 +78,9 @@ fn try_out(cluster: &ControlPlane, (verb, namespace): (&str, &str), objects: &[V
 
 #[test]
 fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
-    let Some(cluster) = with_controllers("fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors") else { return };
+    let Some(cluster) = with_controllers("fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors") else {
+        return;
+    };
     // All rules, unlike the other tests here.
     let webhook = Webhook::start(cluster, "mutated", &["--mode=enforce", "--profile", "production"]);
     let (with, without) = (webhook.namespace("mutated"), cluster.namespace("mutated-without"));

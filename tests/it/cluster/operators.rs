@@ -45,7 +45,9 @@ fn assert_all_fixed_once(stored: &[Value]) {
 
 #[test]
 fn custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace() {
-    let Some(webhook) = baseline("custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace") else { return };
+    let Some(webhook) = baseline("custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace") else {
+        return;
+    };
     let cluster = webhook.cluster;
     install_definitions(cluster);
     for (name, how) in [("operators-client", &["apply"][..]), ("operators-server", &["apply", "--server-side"])] {

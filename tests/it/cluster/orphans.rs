@@ -60,7 +60,9 @@ fn recreating_a_workload_over_orphaned_pods_restarts_no_pod() {
 /// Why what a ReplicaSet had excuses nothing, and what a `ControllerRevision` had does.
 #[test]
 fn edit_role_can_create_replica_sets_but_not_controller_revisions() {
-    let Some(cluster) = with_controllers("edit_role_can_create_replica_sets_but_not_controller_revisions") else { return };
+    let Some(cluster) = with_controllers("edit_role_can_create_replica_sets_but_not_controller_revisions") else {
+        return;
+    };
     let namespace = cluster.namespace("orphans-rights");
     let binding = ["create", "rolebinding", "editor", "--clusterrole=edit", "--user=editor", "-n", &namespace];
     cluster.kubectl(&binding, "").done();

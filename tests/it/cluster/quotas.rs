@@ -43,7 +43,9 @@ fn await_images(cluster: &ControlPlane, namespace: &str, expected: &[&str]) {
 /// What happened when the requests of a running release were raised at a rollout, whoever raised them.
 #[test]
 fn request_raised_above_the_quota_loses_a_replica_without_the_webhook() {
-    let Some(cluster) = with_controllers("request_raised_above_the_quota_loses_a_replica_without_the_webhook") else { return };
+    let Some(cluster) = with_controllers("request_raised_above_the_quota_loses_a_replica_without_the_webhook") else {
+        return;
+    };
     let namespace = cluster.namespace("quota-raised");
     bound(cluster, &namespace, "300Mi");
     cluster.apply(&namespace, &release("64Mi", "redis:7.4.1"));
@@ -109,7 +111,9 @@ fn scaling_above_the_quota_warns_with_remaining_and_requested_memory() {
 
 #[test]
 fn new_workload_starts_all_pods_when_raised_requests_would_exceed_the_quota() {
-    let Some(webhook) = baseline("new_workload_starts_all_pods_when_raised_requests_would_exceed_the_quota") else { return };
+    let Some(webhook) = baseline("new_workload_starts_all_pods_when_raised_requests_would_exceed_the_quota") else {
+        return;
+    };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("quota-create");
     bound(cluster, &namespace, "300Mi");

@@ -115,7 +115,9 @@ fn observe_and_warn_modes_fail_open_while_the_webhook_is_down() {
 /// Killed as the kernel kills, its configurations still there.
 #[test]
 fn webhook_outage_blocks_new_redis_workloads_but_not_other_requests() {
-    let Some(cluster) = with_controllers("webhook_outage_blocks_new_redis_workloads_but_not_other_requests") else { return };
+    let Some(cluster) = with_controllers("webhook_outage_blocks_new_redis_workloads_but_not_other_requests") else {
+        return;
+    };
     let mut webhook = Webhook::start(cluster, "killed", &["--profile", "production"]);
     let namespace = webhook.namespace("killed");
     let objects = sentinels(|_| ());

@@ -75,7 +75,9 @@ fn old_report(namespace: &str, uid: &Value, fingerprint: &Value) -> Value {
 
 #[test]
 fn events_are_written_despite_a_terminating_namespace_and_a_long_note() {
-    let Some((cluster, _turn)) = cluster("events_are_written_despite_a_terminating_namespace_and_a_long_note") else { return };
+    let Some((cluster, _turn)) = cluster("events_are_written_despite_a_terminating_namespace_and_a_long_note") else {
+        return;
+    };
     install(cluster, "reports/openreports.yaml");
     let (leaving, staying) = (cluster.namespace("aa-leaving"), cluster.namespace("ab-staying"));
     let mut held = Release::new("cart").set();

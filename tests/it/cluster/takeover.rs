@@ -69,7 +69,9 @@ fn leaves_without_a_rollout(webhook: &Webhook, how: &[&str], objects: &[Value], 
 
 #[test]
 fn values_copied_into_the_manifest_survive_uninstall_without_a_rollout() {
-    let Some(cluster) = with_controllers("values_copied_into_the_manifest_survive_uninstall_without_a_rollout") else { return };
+    let Some(cluster) = with_controllers("values_copied_into_the_manifest_survive_uninstall_without_a_rollout") else {
+        return;
+    };
     let webhook = Webhook::start(cluster, "takeover", &["--profile", "baseline"]);
     let plain = Release::new("cart");
     for how in first_or_all([&["apply"][..], &["apply", "--server-side", "--force-conflicts"]]) {
@@ -80,7 +82,9 @@ fn values_copied_into_the_manifest_survive_uninstall_without_a_rollout() {
 
 #[test]
 fn why_honours_kubectl_namespace_context_and_impersonation_flags() {
-    let Some(cluster) = with_controllers("why_honours_kubectl_namespace_context_and_impersonation_flags") else { return };
+    let Some(cluster) = with_controllers("why_honours_kubectl_namespace_context_and_impersonation_flags") else {
+        return;
+    };
     let namespace = cluster.namespace("asked-for");
     cluster.apply(&namespace, &Release::new("cart").manifest());
     let bare = "StatefulSet asked-for/cart: Plimsoll wrote nothing into it\n";

@@ -157,7 +157,9 @@ fn owned_maxmemory_and_request_follow_the_limit_up_and_down() {
 
 #[test]
 fn ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory() {
-    let Some(cluster) = with_controllers("ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory") else { return };
+    let Some(cluster) = with_controllers("ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory") else {
+        return;
+    };
     let mut webhook = Webhook::start(cluster, "ratio", &["--profile", "baseline"]);
     let namespace = webhook.namespace("ratio");
     let apply = |image: &'static str, limit: &'static str| {
@@ -242,7 +244,9 @@ fn comes_and_goes(webhook: &Webhook, namespace: &str, how: &[&str], objects: &mu
 
 #[test]
 fn uninstalling_and_reinstalling_the_webhook_causes_one_rollout() {
-    let Some(cluster) = with_controllers("uninstalling_and_reinstalling_the_webhook_causes_one_rollout") else { return };
+    let Some(cluster) = with_controllers("uninstalling_and_reinstalling_the_webhook_causes_one_rollout") else {
+        return;
+    };
     for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
         let webhook = Webhook::start(cluster, &format!("{way}-away"), &["--profile", "baseline"]);
         let plain = Release::new("cart");

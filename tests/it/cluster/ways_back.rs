@@ -132,7 +132,9 @@ fn request_lowered_for_a_pending_pod_is_not_raised_again() {
 
 #[test]
 fn recreated_statefulset_recovers_owned_values_from_an_orphaned_revision() {
-    let Some(webhook) = baseline("recreated_statefulset_recovers_owned_values_from_an_orphaned_revision") else { return };
+    let Some(webhook) = baseline("recreated_statefulset_recovers_owned_values_from_an_orphaned_revision") else {
+        return;
+    };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("revision-left"));
     let mut manifest = set(&[], "256Mi", "1Gi");
     manifest["spec"]["replicas"] = json!(0);

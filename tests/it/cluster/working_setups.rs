@@ -126,7 +126,9 @@ fn deployment(app: &str, containers: &Value) -> String {
 
 #[test]
 fn clients_and_exporters_are_admitted_while_the_webhook_is_down() {
-    let Some(cluster) = with_controllers("clients_and_exporters_are_admitted_while_the_webhook_is_down") else { return };
+    let Some(cluster) = with_controllers("clients_and_exporters_are_admitted_while_the_webhook_is_down") else {
+        return;
+    };
     let mut webhook = Webhook::start(cluster, "clients", &["--profile", "production"]);
     let namespace = webhook.namespace("clients");
     webhook.kill();

@@ -126,7 +126,9 @@ fn suggested_fixes_apply_to_a_kustomize_overlay() {
         ("base/kustomization.yaml", "resources: [jobs.yaml]\n"),
         ("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\n"),
     ];
-    let Some(repository) = Repository::with_tools("fix::suggested_fixes_apply_to_a_kustomize_overlay", &files) else { return };
+    let Some(repository) = Repository::with_tools("fix::suggested_fixes_apply_to_a_kustomize_overlay", &files) else {
+        return;
+    };
     let said = repository.plimsoll("fix . --suggested --new").out;
     assert_eq!(list_serious(&repository), ["auth-missing", "exporter-missing"], "{said}");
 }
@@ -135,7 +137,11 @@ fn suggested_fixes_apply_to_a_kustomize_overlay() {
 fn suggested_helm_values_use_block_scalars_and_keep_existing_style() {
     let values = "architecture: standalone\nmaster:\n  resourcesPreset: nano\n  persistence: {enabled: false}\n  \
                   podAnnotations: {plimsoll.dev/purpose: cache}\n";
-    let Some(repository) = release("fix::suggested_helm_values_use_block_scalars_and_keep_existing_style", "presets", values) else { return };
+    let Some(repository) =
+        release("fix::suggested_helm_values_use_block_scalars_and_keep_existing_style", "presets", values)
+    else {
+        return;
+    };
     let said = repository.plimsoll("fix . --suggested").out;
     let fixed = read(&repository, "values.yaml");
     assert_eq!(list_serious(&repository), ["auth-missing"], "{said}{fixed}");

@@ -251,7 +251,9 @@ fn released_mark_of_a_public_chart_round_trips_without_loss() {
 
 #[test]
 fn reapplying_a_stored_public_chart_object_alone_causes_no_restart() {
-    let Some(objects) = shared_objects("reapplying_a_stored_public_chart_object_alone_causes_no_restart") else { return };
+    let Some(objects) = shared_objects("reapplying_a_stored_public_chart_object_alone_causes_no_restart") else {
+        return;
+    };
     objects.iter().for_each(assert_alone_restarts_nothing);
 }
 

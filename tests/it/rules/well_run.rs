@@ -26,7 +26,9 @@ fn well_run_fixtures_pass_check() {
 
 #[test]
 fn good_corpus_releases_pass_check_except_for_withdrawn_images() {
-    let Some(corpus) = corpus("rules::well_run::good_corpus_releases_pass_check_except_for_withdrawn_images") else { return };
+    let Some(corpus) = corpus("rules::well_run::good_corpus_releases_pass_check_except_for_withdrawn_images") else {
+        return;
+    };
     assert_quiet(&corpus.join("official-image-good/objects.yaml"), "baseline");
     // Docker Hub no longer serves the images that this chart names, however well it is set up.
     let chart = corpus.join("bitnami-redis-sentinel-good/objects.yaml");

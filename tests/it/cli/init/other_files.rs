@@ -108,14 +108,18 @@ fn inputs_of(repository: &Repository) -> Value {
 #[test]
 fn the_workflow_gates_a_change_by_the_written_profile() {
     const COMMIT: &str = "git init -q && git add . && git -c user.name=a -c user.email=a@a.example commit -qm first";
-    for (folder, profile, passes) in [(".", "resilient", false), ("k8s", "resilient", false), ("k8s", "baseline", true)]
-    {
+    for (folder, profile, maxmemory, passes) in [
+        (".", "resilient", "200mb", false),
+        ("k8s", "resilient", "200mb", false),
+        ("k8s", "resilient", "192mb", true),
+        ("k8s", "baseline", "192mb", true),
+    ] {
         let mut repository = Repository::new(&[("k8s/redis.yaml", &REDIS.replace("192mb", "150mb"))]);
         let programs = Path::new(env!("CARGO_BIN_EXE_plimsoll")).parent().unwrap().display();
         repository.path = format!("{programs}:{}", std::env::var("PATH").unwrap());
         init(&repository, &format!("{folder} --workflow --profile {profile}"));
         assert_eq!(answer(repository.command("sh").args(["-c", COMMIT])).code, 0);
-        repository.write("k8s/redis.yaml", REDIS);
+        repository.write("k8s/redis.yaml", &REDIS.replace("192mb", maxmemory));
 
         let runner = tempfile::tempdir().unwrap();
         let inputs = inputs_of(&repository);
@@ -125,6 +129,6 @@ fn the_workflow_gates_a_change_by_the_written_profile() {
         action.env("INPUT_COMPARE", inputs["compare"].to_string());
         let ran = answer(action.env("INPUT_PATHS", inputs["paths"].as_str().unwrap_or_default()));
         assert_eq!(ran.code == 0, passes, "{folder} {profile}: {}{}", ran.out, ran.err);
-        assert_eq!(ran.out.contains("maxmemory-above-ratio"), !passes, "{}", ran.out);
+        assert_eq!(ran.out.contains("maxmemory-above-ratio"), profile == "resilient", "{}", ran.out);
     }
 }
