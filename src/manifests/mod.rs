@@ -25,6 +25,7 @@ mod name_index;
 mod namespaces;
 mod nearest;
 mod parallel;
+mod parse;
 mod purposes;
 mod read;
 mod read_bounded;
