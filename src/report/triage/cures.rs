@@ -191,5 +191,11 @@ fn format_password_shell_expansion(source: &PasswordSource) -> String {
 }
 
 fn format_shell_quoted_arguments(words: &[String]) -> String {
-    words.iter().map(|word| format!(" {}", quote_for_shell(word))).collect()
+    words.iter().map(|word| format!(" {}", quote_unless_plain_option(word))).collect()
+}
+
+/// Quotes an argument for a shell. `shlex` quotes every `=`, which an option such as `--limits=memory=1Gi` does not need.
+fn quote_unless_plain_option(word: &str) -> String {
+    let is_plain = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-=".contains(&byte));
+    if is_plain && word.starts_with("--") { word.to_owned() } else { quote_for_shell(word) }
 }

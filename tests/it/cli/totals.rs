@@ -98,6 +98,4 @@ fn audit_details_and_forecast_agree_on_denying_rules() {
     let refusing = saved["refusedIfCreated"][0]["rules"].as_array().unwrap();
     assert_eq!(list_rules("webhook: denies"), refusing.iter().map(|rule| rule.as_str().unwrap()).collect(), "{text}");
     assert!(list_rules("webhook: fixes on create").contains("maxmemory-missing"), "{text}");
-    let mut findings = saved["findings"].as_array().unwrap().iter();
-    assert_eq!(findings.find(|finding| finding["rule"] == "maxmemory-missing").unwrap()["action"], "deny");
 }

@@ -83,7 +83,7 @@ fn crash_loop_is_detected_from_restart_count_and_events_without_last_state() {
             "apiVersion": "v1", "kind": "Event", "metadata": {"name": "event", "namespace": "shop"},
             "involvedObject": {"kind": "Pod", "name": "cart-0"}, "message": note, "lastTimestamp": NOON,
         });
-        let incident = audit(&[set.build(), pod, event])["incidents"][0].take();
+        let incident = audit(&[set.build(), pod, event])["incidents"][0].clone();
         assert_eq!(
             incident["kind"].as_str().zip(incident["down"].as_bool()),
             expected,
