@@ -141,6 +141,7 @@ impl<'a> Scene<'a> {
         let mut candidates = self
             .list_possible_replica_workloads(QUICK_SEARCH_LIMIT)
             .take(MAX_MODELS_PER_SEARCH)
+            .filter(|other| self.may_be_named_by_workload(other))
             .filter_map(|other| self.parse_peer_workload(other));
         candidates.any(|other| self.is_master_of_workload(&other) == Some(true))
     }
@@ -305,6 +306,19 @@ impl<'a> Scene<'a> {
         let mut names: Vec<&str> = self.selecting_services().iter().map(|service| name_of(service)).collect();
         names.extend([name_of(self.object()), "_SERVICE_HOST"]);
         self.spec_or_config_maps_may_contain_any(other, &names)
+    }
+
+    /// Returns false if no host name of `other` can lead to this workload. This saves interpreting the start scripts of
+    /// unrelated servers. A script may append a role to a base name, so only base names are searched for.
+    fn may_be_named_by_workload(&self, other: &Value) -> bool {
+        let mut names = vec![name_of(self.object()), text_at(self.object(), "/spec/serviceName"), "_SERVICE_HOST"];
+        for service in self.selecting_services() {
+            names.push(name_of(service));
+            names.extend(Some(text_at(service, "/spec/clusterIP")).filter(|address| *address != "None"));
+        }
+        let base_names: Vec<&str> = names.into_iter().filter(|name| !name.is_empty()).map(strip_role_suffix).collect();
+        base_names.contains(&strip_role_suffix(name_of(other)))
+            || self.spec_or_config_maps_may_contain_any(other, &base_names)
     }
 
     /// Returns `Some(true)` if `other` replicates from this workload; `None` if the master of `other` is unknown.
