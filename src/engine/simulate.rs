@@ -10,7 +10,7 @@ use super::findings::evaluate::Scope;
 use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
-use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request};
+use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_kruise_in_place_update};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
@@ -118,16 +118,24 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Simulates creating `object`, or updating `old` to `object`.
-    pub(crate) fn simulate_request(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
-        let Self { policies, inventory, scope, .. } = *self;
+    /// Returns this simulation with a cache of models that other simulations of the workload have filled.
+    pub(crate) fn with_cache(self, cache: &WorkloadCache) -> Self {
+        Self { cache: cache.clone(), ..self }
+    }
+
+    /// Simulates only the mutating webhook on an update, and returns the ids of the rules that it fixes.
+    pub(crate) fn list_rules_fixed_by_update(&self, object: &Arc<Value>, old: &Arc<Value>) -> BTreeSet<String> {
+        list_fixed_rules(&self.simulate_mutation(object, Some(old)).verdict)
+    }
+
+    fn simulate_mutation(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> SimulatedMutation {
         // A real request has no planned values in its Pod template, and the policy may refuse to plan them again.
         let object = &if old.is_some() {
             plan::store_as_plan_if_expanded(object)
         } else {
             plan::without_expanded_plan_values(object)
         };
-        let mut request = Request {
+        let request = Request {
             operation: if old.is_some() { Operation::Update } else { Operation::Create },
             subresource: None,
             target: ObjectRef::of(object),
@@ -135,31 +143,35 @@ impl<'a> Simulation<'a> {
             old: old.map(plan::store_as_plan_if_expanded),
             user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
         };
-        let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
         let mut seen = Snapshot::new();
-        if let Some(budget) = inventory.budget() {
+        if let Some(budget) = self.inventory.budget() {
             seen.draw_on(budget.clone()); // The simulation counts against the budget of the calling review.
         }
-        let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
-        let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(scope);
+        let mutation = Resolution::new(self.policies.clone(), Hook::Mutate, request.clone(), seen);
+        let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(self.scope);
         for lookup in self.references {
-            mutation.record(lookup.clone(), fetch(lookup));
+            mutation.record(lookup.clone(), self.inventory.answer(lookup));
         }
-        let mutated = mutation.finish(&mut fetch);
-        let fixed = mutated.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
-        let patched = fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect();
+        let verdict = mutation.finish(&mut |lookup| self.inventory.answer(lookup));
+        SimulatedMutation { request, verdict, seen: mutation.into_seen() }
+    }
+
+    /// Simulates creating `object`, or updating `old` to `object`.
+    pub(crate) fn simulate_request(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> Outcome {
+        let SimulatedMutation { mut request, verdict: mutated, seen } = self.simulate_mutation(object, old);
         if !mutated.patch.is_empty() {
             // A patch that fails leaves the object as it was.
             let _ = json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch);
         }
         let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
-        let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
-        let verdict = validation.with_cache(self.cache.clone()).with_scope(scope).finish(&mut fetch);
+        let validation = Resolution::new(self.policies.clone(), Hook::Validate, request, seen);
+        let mut validation = validation.with_cache(self.cache.clone()).with_scope(self.scope);
+        let verdict = validation.finish(&mut |lookup| self.inventory.answer(lookup));
         Outcome {
             denied: list_rules_with_action(&verdict.judged, Action::Deny),
             warned: list_rules_with_action(&verdict.judged, Action::Warn),
-            patched,
+            patched: list_fixed_rules(&mutated),
             unsettled: mutated.unsettled,
             stored,
             keeps_request: verdict.judged.iter().any(|judged| is_request_fix_withheld_until_adoption(&judged.finding)),
@@ -171,6 +183,18 @@ impl<'a> Simulation<'a> {
                 .collect(),
         }
     }
+}
+
+/// The mutating webhook's answer to a simulated request.
+struct SimulatedMutation {
+    request: Request,
+    verdict: Verdict,
+    seen: Snapshot,
+}
+
+fn list_fixed_rules(mutation: &Verdict) -> BTreeSet<String> {
+    let fixed = mutation.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
+    fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect()
 }
 
 /// Returns a copy of a workload with the annotation `plimsoll.dev/adopt`.

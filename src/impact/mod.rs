@@ -20,7 +20,7 @@ pub(crate) use self::creation::measure_memory_requests_added_at_creation;
 pub(crate) use self::memory::{MemoryQuota, NamespaceMemory, QuotaRemainder, StoredWorkload};
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, simulate_creation, simulate_next_rollouts};
+pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, forecast_admission};
 pub(crate) use self::side_effects::SideEffects;
 pub(crate) use self::summary::{ImpactSummary, RuleChanges};
 pub(crate) use self::workload::WorkloadImpact;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::fresh_namespace::FreshNamespace;
 use super::side_effects::SideEffects;
-use crate::engine::{Outcome, Simulation, with_adopt_annotation, with_pod_restart_change};
+use crate::engine::{Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change};
 use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
-use crate::manifests::{ManifestWorkload, map_in_parallel};
+use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 
 /// The predicted result of a workload's next rollout.
@@ -20,14 +20,24 @@ pub(crate) struct SimulatedRollout {
     pub(crate) side_effects: SideEffects,
 }
 
-/// Simulates the next rollout of each stored workload. An entry is `None` for a bare Pod, and for all components of a
-/// resource but the first.
-pub(crate) fn simulate_next_rollouts(
+/// The predicted results of a stored workload's next rollout and of its creation.
+pub(crate) struct AdmissionForecast {
+    /// `None` for a bare Pod, and for all components of a resource but the first.
+    pub(crate) rollout: Option<SimulatedRollout>,
+    pub(crate) creation: Option<CreationOutcome>,
+}
+
+/// Simulates the next rollout and the creation of a stored workload. Both simulations share the models that they read.
+pub(crate) fn forecast_admission(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
-    workloads: &[ManifestWorkload],
-) -> Vec<Option<SimulatedRollout>> {
-    map_in_parallel(workloads, |workload| simulate_next_rollout(policies, reach, workload))
+    workload: &ManifestWorkload,
+) -> AdmissionForecast {
+    let cache = WorkloadCache::default();
+    AdmissionForecast {
+        rollout: simulate_next_rollout(policies, reach, workload, &cache),
+        creation: simulate_creation(policies, reach, workload, &cache),
+    }
 }
 
 /// The rules that would deny or patch a workload if it were created anew.
@@ -39,10 +49,11 @@ pub(crate) struct CreationOutcome {
 
 /// Simulates creating a stored workload anew, without its existing Pods and claims. Returns `None` if the webhook would
 /// not be called, and for all components of a resource but the first.
-pub(crate) fn simulate_creation(
+fn simulate_creation(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
+    cache: &WorkloadCache,
 ) -> Option<CreationOutcome> {
     if !workload.is_plain_or_first_component()
         || reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some()
@@ -52,6 +63,7 @@ pub(crate) fn simulate_creation(
     let namespace = FreshNamespace::new(workload.inventory_without_operator_objects(), workload.written_object());
     let Outcome { denied, patched, .. } =
         Simulation::without_warnings(policies, &namespace, list_workload_lookups(workload))
+            .with_cache(cache)
             .simulate_request(workload.written_object(), None);
     Some(CreationOutcome { denied, patched })
 }
@@ -64,6 +76,7 @@ fn simulate_next_rollout(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
+    cache: &WorkloadCache,
 ) -> Option<SimulatedRollout> {
     if !workload.is_plain_or_first_component() {
         return None;
@@ -82,16 +95,26 @@ fn simulate_next_rollout(
         policies,
         workload.inventory_without_operator_objects(),
         list_workload_lookups(workload),
-    );
+    )
+    .with_cache(cache);
     let mut outcome = simulation.simulate_request(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
     if outcome.keeps_request {
-        // Quotas and autoscalers may also withhold the higher memory request, and only a full review shows that.
-        let adopted_outcome =
-            simulation.simulate_request(&with_adopt_annotation(&restarted), Some(&with_adopt_annotation(stored)));
-        if adopted_outcome.denied.is_empty() {
-            adoptable = adopted_outcome.patched.difference(&outcome.patched).cloned().collect();
+        // Quotas and autoscalers may also withhold the higher memory request, and only a review shows that.
+        let (adopted, adopted_old) = (with_adopt_annotation(&restarted), with_adopt_annotation(stored));
+        if outcome.denied.is_empty() {
+            // A fix causes no denial, so the validation is skipped.
+            adoptable = simulation
+                .list_rules_fixed_by_update(&adopted, &adopted_old)
+                .difference(&outcome.patched)
+                .cloned()
+                .collect();
+        } else {
+            let adopted_outcome = simulation.simulate_request(&adopted, Some(&adopted_old));
+            if adopted_outcome.denied.is_empty() {
+                adoptable = adopted_outcome.patched.difference(&outcome.patched).cloned().collect();
+            }
         }
     }
     let side_effects = SideEffects::from_owned_values_diff(stored, &outcome.stored);

@@ -52,6 +52,7 @@ pub struct Policies {
 pub(crate) enum ShownAdvice {
     All,
     /// Only high-severity findings that harm a server. The "next steps" of an audit may quote their advice.
+    /// The table of such an audit shows no finding's action, so admission is not simulated for the findings.
     Urgent,
     /// No advice is shown, so no patches are built either.
     None,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::clues::{IncidentCauseSearch, list_incidents_to_investigate};
-use super::forecast::{RolloutMemoryForecast, add_simulated_creates_to_report, predict_rollouts};
+use super::forecast::add_forecast_to_report;
 use super::session::{ClusterSession, gather_outage_evidence};
 use super::verdicts::{add_diagnosis_as_incident, diagnose_proxies_of_workload};
 use crate::audit::restarts::list_pods_with_unexplained_restarts;
@@ -114,10 +114,8 @@ impl AuditResults {
         set: &ManifestSet,
         workloads: Vec<ManifestWorkload>,
     ) {
-        let AuditRun { policies, forecast_policies: enforced, reach, nodes, .. } = *inputs;
-        RolloutMemoryForecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes)
-            .add_to_report(&mut self.report);
-        add_simulated_creates_to_report(&mut self.report, enforced, reach, &workloads);
+        let policies = inputs.policies;
+        add_forecast_to_report(&mut self.report, inputs, set, &workloads);
         let is_fleet = workloads.iter().filter(|workload| workload.is_plain_or_first_component()).count()
             > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());

@@ -4,37 +4,48 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use super::batches::AuditRun;
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
-    NamespaceMemory, NamespaceMode, SideEffects, SimulatedRollout, StoredWorkload, UnderBothPolicies,
-    simulate_creation, simulate_next_rollouts,
+    CreationOutcome, NamespaceMemory, NamespaceMode, SideEffects, SimulatedRollout, StoredWorkload, UnderBothPolicies,
+    forecast_admission,
 };
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{InstalledWebhookSettings, Policies, WebhookNamespaceSelectors};
+use crate::policy::{InstalledWebhookSettings, Policies};
 use crate::report::{DeniedCreation, NextRollout, RunReport};
 
 /// The predicted results of admission for the next rollouts of a batch of workloads.
-pub(super) struct RolloutPredictions {
-    pub(super) rollouts: Vec<NextRollout>,
+struct RolloutPredictions {
+    rollouts: Vec<NextRollout>,
     /// Each workload as the API server stores it before and after the predicted rollout.
-    pub(super) stored: Vec<StoredWorkload>,
+    stored: Vec<StoredWorkload>,
     /// For each workload, the rules that a rollout would fix if it had the annotation `plimsoll.dev/adopt`.
-    pub(super) adoptable: BTreeMap<ObjectRef, Vec<String>>,
-    pub(super) side_effects: BTreeMap<ObjectRef, SideEffects>,
+    adoptable: BTreeMap<ObjectRef, Vec<String>>,
+    side_effects: BTreeMap<ObjectRef, SideEffects>,
 }
 
-/// Simulates admission for each workload's next rollout, including the object that would be stored.
-pub(super) fn predict_rollouts(
-    policies: &Policies,
-    reach: &WebhookNamespaceSelectors,
+/// Adds to a report the predicted next rollout and creation of each workload.
+pub(super) fn add_forecast_to_report(
+    report: &mut RunReport,
+    inputs: &AuditRun,
+    set: &ManifestSet,
     workloads: &[ManifestWorkload],
-) -> RolloutPredictions {
+) {
+    let AuditRun { forecast_policies, reach, nodes, .. } = *inputs;
+    let forecasts = map_in_parallel(workloads, |workload| forecast_admission(forecast_policies, reach, workload));
+    let (rollouts, creations) = forecasts.into_iter().map(|forecast| (forecast.rollout, forecast.creation)).unzip();
+    RolloutMemoryForecast::new(collect_rollouts(workloads, rollouts), set, nodes).add_to_report(report);
+    add_creations_to_report(report, workloads, creations);
+}
+
+/// Collects the results of the simulated rollouts, which are in the order of `workloads`.
+fn collect_rollouts(workloads: &[ManifestWorkload], simulated: Vec<Option<SimulatedRollout>>) -> RolloutPredictions {
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
-    for (workload, rollout) in workloads.iter().zip(simulate_next_rollouts(policies, reach, workloads)) {
+    for (workload, rollout) in workloads.iter().zip(simulated) {
         if !workload.is_plain_or_first_component() || workload.owner_relation == OwnerRelation::ShrunkPod {
             continue; // This workload's Pods are counted with another entry of `workloads`.
         }
@@ -66,7 +77,7 @@ pub(super) fn predict_rollouts(
 }
 
 /// Sets `exceeds_nodes` on each rollout whose Pods would no longer fit on the largest node.
-pub(super) fn flag_rollouts_exceeding_nodes(
+fn flag_rollouts_exceeding_nodes(
     rollouts: &mut [NextRollout],
     stored: &[StoredWorkload],
     largest_node_bytes: u64,
@@ -82,13 +93,11 @@ pub(super) fn flag_rollouts_exceeding_nodes(
 }
 
 /// Adds to a report the rules that would deny or patch each workload if it were created anew.
-pub(super) fn add_simulated_creates_to_report(
+fn add_creations_to_report(
     report: &mut RunReport,
-    policies: &Policies,
-    reach: &WebhookNamespaceSelectors,
     workloads: &[ManifestWorkload],
+    creations: Vec<Option<CreationOutcome>>,
 ) {
-    let creations = map_in_parallel(workloads, |workload| simulate_creation(policies, reach, workload));
     let refusals = report.refusals.get_or_insert_default();
     for (workload, creation) in workloads.iter().zip(creations) {
         let Some(creation) = creation else { continue };
@@ -125,14 +134,14 @@ pub(super) fn list_namespace_modes(
 }
 
 /// The predicted rollouts with the memory that they add to each namespace. The stored objects are no longer kept.
-pub(super) struct RolloutMemoryForecast {
+struct RolloutMemoryForecast {
     prediction: RolloutPredictions,
     namespaces: Vec<NamespaceMemory>,
     lowered: BTreeSet<ObjectRef>,
 }
 
 impl RolloutMemoryForecast {
-    pub(super) fn new(mut prediction: RolloutPredictions, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
+    fn new(mut prediction: RolloutPredictions, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
         let stored: Vec<StoredWorkload> =
             prediction.stored.drain(..).flat_map(|stored| stored.expand_into_components(set)).collect();
         if let Some(nodes) = nodes {
@@ -146,7 +155,7 @@ impl RolloutMemoryForecast {
         Self { prediction, namespaces: NamespaceMemory::measure_for_each_namespace(&stored, set), lowered }
     }
 
-    pub(super) fn add_to_report(self, report: &mut RunReport) {
+    fn add_to_report(self, report: &mut RunReport) {
         report.rollouts.extend(self.prediction.rollouts);
         report.adoptable.extend(self.prediction.adoptable);
         report.side_effects.extend(self.prediction.side_effects);

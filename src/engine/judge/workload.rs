@@ -62,7 +62,8 @@ pub(super) fn judge_first_component(
     let (Some(component_model), false) = (resource.components.first(), assessments.is_empty()) else {
         return Vec::new();
     };
-    let creation = if component_model.component().is_some_and(|component| component.is_twin) {
+    let is_twin = component_model.component().is_some_and(|component| component.is_twin);
+    let creation = if is_twin || policies.shown_advice == ShownAdvice::Urgent {
         SimulatedCreate::default()
     } else {
         SimulatedCreate::simulate(assessor, object, component_model, &assessments)
