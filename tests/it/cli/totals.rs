@@ -89,6 +89,9 @@ fn team_report_groups_a_missing_limit_and_marks_denials() {
 fn audit_details_and_forecast_agree_on_denying_rules() {
     let mut objects: Vec<Value> =
         (0..11).map(|number| statefulset(&format!("cart{number}")).namespace("shop").request("64Mi").build()).collect();
+    for stored in &mut objects {
+        stored["metadata"]["uid"] = stored["metadata"]["name"].clone();
+    }
     objects.push(other_limit_range());
     let text = run(AUDIT, &objects, &["--details"]);
     let list_rules = |label: &str| -> BTreeSet<&str> {
@@ -98,4 +101,6 @@ fn audit_details_and_forecast_agree_on_denying_rules() {
     let refusing = saved["refusedIfCreated"][0]["rules"].as_array().unwrap();
     assert_eq!(list_rules("webhook: denies"), refusing.iter().map(|rule| rule.as_str().unwrap()).collect(), "{text}");
     assert!(list_rules("webhook: fixes on create").contains("maxmemory-missing"), "{text}");
+    let mut findings = saved["findings"].as_array().unwrap().iter();
+    assert_eq!(findings.find(|finding| finding["rule"] == "maxmemory-missing").unwrap()["action"], "deny");
 }
