@@ -235,7 +235,7 @@ impl WorkloadPlan {
             }
             match set_server_maxmemory(survey, server, bytes, headroom).await {
                 Ok(()) => {
-                    self.changes.push(format!("set maxmemory {} on {}", size::format_redis_size(bytes), server.pod))
+                    self.changes.push(format!("set maxmemory {} on {}", size::format_redis_size(bytes), server.pod));
                 }
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));

@@ -134,7 +134,7 @@ impl Adopt {
         if matches!(self.output, Format::Text) {
             let mut printed = Ok(());
             progress::hide_bar_while(|| {
-                printed = print_to_stdout(|page| page.write_wrapped(&settings.describe_as_sentence(), 0))
+                printed = print_to_stdout(|page| page.write_wrapped(&settings.describe_as_sentence(), 0));
             });
             printed?;
         }

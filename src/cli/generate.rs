@@ -64,7 +64,7 @@ impl GenerateCommand {
         match self.what {
             GenerateSubcommand::Values(values) => return values.run(),
             GenerateSubcommand::Rbac(Rbac { live, logs, watch: false }) => {
-                print_yaml_document(&build_audit_cluster_role(OptionalPermissions { live, logs }))?
+                print_yaml_document(&build_audit_cluster_role(OptionalPermissions { live, logs }))?;
             }
             GenerateSubcommand::Rbac(Rbac { live, watch: true, .. }) => {
                 for role in build_continuous_audit_roles(live) {
@@ -77,14 +77,14 @@ impl GenerateCommand {
                 }
             }
             GenerateSubcommand::Manifests(manifests) => {
-                manifests.build_webhook_objects()?.iter().try_for_each(print_yaml_document)?
+                manifests.build_webhook_objects()?.iter().try_for_each(print_yaml_document)?;
             }
             GenerateSubcommand::Audit(installation) => {
-                installation.build_audit_objects()?.iter().try_for_each(print_yaml_document)?
+                installation.build_audit_objects()?.iter().try_for_each(print_yaml_document)?;
             }
             GenerateSubcommand::Alerts(alerts) => print_yaml_document(&alerts.build_rules_document()?)?,
             GenerateSubcommand::Dashboard(dashboard) => {
-                print_bytes(format!("{:#}\n", dashboard.build_grafana_json()).as_bytes())?
+                print_bytes(format!("{:#}\n", dashboard.build_grafana_json()).as_bytes())?;
             }
         }
         Ok(ExitCode::SUCCESS)

@@ -123,7 +123,7 @@ impl SizeCommand {
                 )?;
             }
             (None, Some(Output::Manifest)) => {
-                print_document_with_comments(&sizing::build_stateful_set_fragment(&sizes, &self.name))?
+                print_document_with_comments(&sizing::build_stateful_set_fragment(&sizes, &self.name))?;
             }
             (None, Some(Output::Deploy)) => {
                 let advice =
@@ -133,7 +133,7 @@ impl SizeCommand {
                 documents.iter().try_for_each(print_document_with_comments)?;
             }
             (None, Some(Output::Json)) => {
-                print_bytes(format!("{:#}\n", sizing::format_sizes_as_json(&sizes)).as_bytes())?
+                print_bytes(format!("{:#}\n", sizing::format_sizes_as_json(&sizes)).as_bytes())?;
             }
             (None, _) => print_bytes(sizing::format_sizes_as_text(&sizes).as_bytes())?,
         }

@@ -123,7 +123,7 @@ where
             }
             Ok(Event::Init) => listing.clear(),
             Ok(Event::InitApply(object)) => {
-                listing.extend(keep(&object).map(|kept| (read_namespace_and_name(&object), kept)))
+                listing.extend(keep(&object).map(|kept| (read_namespace_and_name(&object), kept)));
             }
             Ok(Event::InitDone) => {
                 let objects = Some(Arc::new(std::mem::take(&mut listing)));

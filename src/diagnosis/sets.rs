@@ -120,7 +120,7 @@ fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentine
                 set.sentinel_views.extend(watches);
             }
             None => {
-                sets.push(ServerSet { sentinels: sentinels.to_vec(), sentinel_views: watches, ..ServerSet::default() })
+                sets.push(ServerSet { sentinels: sentinels.to_vec(), sentinel_views: watches, ..ServerSet::default() });
             }
         }
     }

@@ -35,7 +35,7 @@ pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &
             Some(value_edits) => edits.extend(value_edits),
             // The value is left out of the message, because a probe's command may contain a password.
             None if entry.via.is_none() => {
-                owned.without_chart_key.push(format!("{} of container {}", key.path, key.container))
+                owned.without_chart_key.push(format!("{} of container {}", key.path, key.container));
             }
             None => owned.without_chart_key.push(format!("{} {}", key.path, scalar_to_string(&entry.set))),
         }

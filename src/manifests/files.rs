@@ -94,7 +94,7 @@ impl FolderWalk<'_> {
                 Err(error) => self.listing.errors.push(make_io_error_diagnostic(path, &error)),
             },
             Ok(_) if self.separates_charts_and_overlays && path.ends_with(CHART) => {
-                self.listing.charts.push(parent_folder(path))
+                self.listing.charts.push(parent_folder(path));
             }
             Ok(_) if self.is_kustomization(path) => self.listing.kustomizations.push(path.to_owned()),
             Ok(_) => self.listing.files.push(path.to_owned()),
@@ -184,14 +184,14 @@ impl FolderWalk<'_> {
             let names = [entry.file_name(), target.unwrap_or_default().into_os_string()];
             let may_be_redis = !is_folder || names.iter().any(|name| has_redis_keyword(name.as_encoded_bytes()));
             return if may_be_redis {
-                self.listing.escaping_symlinks.push(link)
+                self.listing.escaping_symlinks.push(link);
             } else {
-                self.listing.errors.push(link)
+                self.listing.errors.push(link);
             };
         }
         match kind {
             Ok(_) if is_folder => {
-                self.visit_folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())))
+                self.visit_folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())));
             }
             Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
             Ok(kind) if kind.is_file() => self.listing.files.push(path),

@@ -112,7 +112,7 @@ fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], scope: DocumentG
     }
     match scope {
         DocumentGrouping::Rendering if candidates.is_empty() => {
-            candidates.extend(workloads.iter().map(|(namespace, _)| *namespace))
+            candidates.extend(workloads.iter().map(|(namespace, _)| *namespace));
         }
         DocumentGrouping::Folder if workloads.iter().any(|(namespace, _)| namespace.is_empty()) => return None,
         DocumentGrouping::Rendering | DocumentGrouping::Folder => {}

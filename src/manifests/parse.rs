@@ -304,7 +304,7 @@ impl<'a> ManifestFileParser<'a> {
             match effect {
                 TypoEffect::Unused => self.manifests.notes.push(diagnostic),
                 TypoEffect::Refused | TypoEffect::PreventsJudging => {
-                    self.manifests.add_read_error(diagnostic, hides_redis)
+                    self.manifests.add_read_error(diagnostic, hides_redis);
                 }
             }
         }

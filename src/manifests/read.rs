@@ -125,7 +125,7 @@ impl Manifests {
     pub(crate) fn fill_missing_namespaces(&mut self, namespace: Option<&str>) {
         match namespace {
             Some(namespace) => {
-                self.documents.iter_mut().for_each(|document| document.set_namespace_if_missing(namespace))
+                self.documents.iter_mut().for_each(|document| document.set_namespace_if_missing(namespace));
             }
             None => self.notes.extend(infer_missing_namespaces(&mut self.documents)),
         }
@@ -228,7 +228,7 @@ fn decode_and_parse_manifests(
             match error {
                 DecodeError::Compressed => manifests.add_read_error(diagnostic, true),
                 _ if signs::looks_like_manifest(&ascii_text) => {
-                    manifests.add_read_error(diagnostic, signs::may_contain_redis(&ascii_text))
+                    manifests.add_read_error(diagnostic, signs::may_contain_redis(&ascii_text));
                 }
                 _ => manifests.skipped.push(diagnostic),
             }

@@ -385,13 +385,13 @@ impl ConfigLoader<'_> {
         }
         match answer.accepted {
             Some(AcceptedDirective::BuiltIn(directive, words)) => {
-                self.apply_builtin_directive(directive, words, origin)?
+                self.apply_builtin_directive(directive, words, origin)?;
             }
             Some(AcceptedDirective::OfModule(words)) => {
-                self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin)
+                self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin);
             }
             Some(AcceptedDirective::Added(name, words)) => {
-                self.record_applied_directive(Cow::Borrowed(name), words, origin)
+                self.record_applied_directive(Cow::Borrowed(name), words, origin);
             }
             Some(AcceptedDirective::Ignored) | None => {}
         }

@@ -133,7 +133,7 @@ impl CommandCollector {
             match &assignment.value {
                 AssignedValue::Word(word) => words.push(self.render_word_and_add_substitutions(&word.parts)),
                 AssignedValue::Array(items) => {
-                    words.extend(items.iter().map(|(_, word)| self.render_word_and_add_substitutions(&word.parts)))
+                    words.extend(items.iter().map(|(_, word)| self.render_word_and_add_substitutions(&word.parts)));
                 }
             }
             self.push_command(words, operator);

@@ -136,7 +136,7 @@ impl ReleaseValuesBuilder<'_> {
         match self.sizes.claim.map(format_byte_quantity) {
             // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
             Some(size) if self.try_set_values_for_step(server, &AdviceStep::Claim(size.clone())) => {
-                _ = self.try_set_values_for_step(server, &AdviceStep::Recreate)
+                _ = self.try_set_values_for_step(server, &AdviceStep::Recreate);
             }
             Some(size) => self.add_remark(format!("The chart has no value for a claim of {size}.")),
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned

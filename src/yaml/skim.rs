@@ -58,7 +58,7 @@ pub(crate) fn parse_essential_fields(text: &str) -> Option<Value> {
             Event::StreamEnd => return object,
             Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
             event @ Event::MappingStart(..) if object.is_none() => {
-                object = Some(skimmer.parse_node(event, KeptFields::Root, 0)?)
+                object = Some(skimmer.parse_node(event, KeptFields::Root, 0)?);
             }
             _ => return None,
         }

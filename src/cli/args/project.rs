@@ -223,7 +223,7 @@ impl ProjectArgs {
             downloads: DownloadSettings {
                 timeout: Duration::from_secs(self.download_timeout),
                 report_progress: |line| {
-                    print_diagnostics(&[Diagnostic { message: line.to_owned(), ..Diagnostic::default() }])
+                    print_diagnostics(&[Diagnostic { message: line.to_owned(), ..Diagnostic::default() }]);
                 },
             },
             store,

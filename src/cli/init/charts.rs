@@ -43,7 +43,7 @@ impl ChartPairing {
         {
             None => self.entries.push(entry(answer)),
             Some(chart) if is_local_chart_folder(&chart.vendored_folder_path()) => {
-                self.entries.push(entry(chart.vendored_folder_path()))
+                self.entries.push(entry(chart.vendored_folder_path()));
             }
             Some(chart) => {
                 print_paragraph(&format!(

@@ -34,7 +34,7 @@ pub(super) fn run_check_with_ruleset_compatibility<'p>(
             None if is_owned => {}
             None => {
                 assessment.violation.since =
-                    Some(Ruleset::oldest_that_enables(should_read_projected_volumes_with_secrets))
+                    Some(Ruleset::oldest_that_enables(should_read_projected_volumes_with_secrets));
             }
         }
     }
@@ -58,7 +58,7 @@ fn run_check_and_flag_unproven_findings<'p>(
                 Some(other) => *assessment = Assessment::new(policy, other.clone()),
                 None => {
                     assessment.violation.since =
-                        Some(Ruleset::oldest_that_enables(should_enforce_findings_behind_symlinks))
+                        Some(Ruleset::oldest_that_enables(should_enforce_findings_behind_symlinks));
                 }
             }
         }

@@ -114,7 +114,7 @@ fn list_costs_of_fixes(fixed: &[Violation]) -> Vec<String> {
         match remark {
             ViolationRemark::Cost(cost) => push_if_absent(&mut costs, cost.format_as_list_item()),
             ViolationRemark::WriteRate(rate) if rate.is_low_enough_to_risk_oom() => {
-                push_if_absent(&mut costs, rate.to_string())
+                push_if_absent(&mut costs, rate.to_string());
             }
             ViolationRemark::AddedMemoryRequest { pods: Some(0), .. } | ViolationRemark::Caveat(_) => {
                 push_if_absent(&mut costs, remark.to_string());

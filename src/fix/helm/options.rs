@@ -129,10 +129,10 @@ impl ReleaseSources<'_> {
                         }
                     }
                     EditTarget::Literal(text) if self.owns_chart => {
-                        options.push(edit.make_template_edit_attempt(&template, &text))
+                        options.push(edit.make_template_edit_attempt(&template, &text));
                     }
                     EditTarget::File(path) if self.owns_chart => {
-                        options.extend(edit.make_included_file_edit_attempt(&path))
+                        options.extend(edit.make_included_file_edit_attempt(&path));
                     }
                     EditTarget::Literal(_) | EditTarget::File(_) => {}
                 }

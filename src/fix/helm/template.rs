@@ -52,7 +52,7 @@ impl TemplateTracer<'_> {
                 self.propose_appending_list_items(entry, &lines);
             }
             None if self.has_actions_on_own_lines(&(entry.lines.start + 1..entry.lines.end)) => {
-                self.propose_editing_block_scalar(entry)
+                self.propose_editing_block_scalar(entry);
             }
             _ => {
                 self.propose_editing_entry_as_yaml(entry, keys);

@@ -264,7 +264,7 @@ fn to_structural_schema(schema: &Value) -> Value {
             }
             "items" => drop(result.insert(key.clone(), to_structural_schema(value))),
             "additionalProperties" if value.is_object() => {
-                drop(result.insert(key.clone(), to_structural_schema(value)))
+                drop(result.insert(key.clone(), to_structural_schema(value)));
             }
             // Unknown keys are preserved, so that Plimsoll can report a misspelt name and suggest the nearest match.
             KEY_NOUN_KEYWORD => drop(result.insert(UNTYPED.to_owned(), true.into())),

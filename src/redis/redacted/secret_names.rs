@@ -23,7 +23,7 @@ pub(crate) fn restore_secret_references(original: &Value, redacted: &mut Value) 
             items.iter().zip(redacted).for_each(|(item, redacted)| restore_secret_references(item, redacted));
         }
         (Value::String(text), redacted) if text.is_empty() || is_variable_reference(text) => {
-            redacted.clone_from(original)
+            redacted.clone_from(original);
         }
         _ => {}
     }

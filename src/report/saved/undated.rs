@@ -27,7 +27,7 @@ pub(super) fn add_fields_missing_in_first_release(report: &mut Map<String, Value
                 finding.insert("workload".to_owned(), object);
             }
             Some(object) if !is_about_policy_exception(finding) && !objects.contains(object) => {
-                objects.push(object.clone())
+                objects.push(object.clone());
             }
             _ => {}
         }

@@ -106,7 +106,7 @@ fn find_place_if_all_replicas_have_priority_zero(scene: &Scene) -> Option<Place>
     match scene.find_startup_role()? {
         StartupRole::Replica(_) => return None,
         StartupRole::Both if scene.count_own_servers()? > 1 => {
-            at = Some(find_place_of_replica_priority_zero(scene.workload())?)
+            at = Some(find_place_of_replica_priority_zero(scene.workload())?);
         }
         StartupRole::Both | StartupRole::Master => {}
     }

@@ -165,7 +165,7 @@ impl<'a> Parser<'a> {
                 self.attach_here_documents_to_list(body);
             }
             CommandKind::For { body, .. } | CommandKind::ArithmeticFor { body, .. } => {
-                self.attach_here_documents_to_list(body)
+                self.attach_here_documents_to_list(body);
             }
             CommandKind::Case { arms, .. } => {
                 for arm in arms {

@@ -270,7 +270,7 @@ impl Parser<'_> {
                 Some('}') => return Ok(ShellWord { parts }),
                 Some(next) if Some(next) == terminator => return Ok(ShellWord { parts }),
                 Some('<' | '>') if quoting.acts_as_unquoted() && self.is_at_word() => {
-                    self.parse_process_substitution(&mut parts)?
+                    self.parse_process_substitution(&mut parts)?;
                 }
                 Some(next) => {
                     let start = self.reader.offset();

@@ -44,7 +44,7 @@ impl ExpandedCommand {
             match field {
                 ExpandedField::Single(text) => call.words.push(text),
                 ExpandedField::Optional(words) if call.words.is_empty() => {
-                    call.unknown_tail = Some(summarize_as_unknown_words(words.iter()))
+                    call.unknown_tail = Some(summarize_as_unknown_words(words.iter()));
                 }
                 ExpandedField::Optional(words) => call.optional.push((call.words.len(), words)),
                 ExpandedField::UnknownWords(unknown) => call.unknown_tail = Some(unknown),

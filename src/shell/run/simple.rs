@@ -233,7 +233,7 @@ impl Interpreter<'_> {
                 }
             }
             Some(position) if position == list.len() && arrays::list_elements_if_all_certain(&list).is_some() => {
-                list.push(ArrayElement::Certain(text))
+                list.push(ArrayElement::Certain(text));
             }
             _ => return Some(VariableValue::UnknownArray(Needs::thing("the elements of {}").with(name))),
         }

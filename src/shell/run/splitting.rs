@@ -195,7 +195,7 @@ impl FieldSplitter {
                     self.add_unknown_words(UnknownPiece::new(TextShape::Field, unknown.needs.clone()));
                 }
                 TextPiece::Unknown(unknown) => {
-                    self.add_unknown_words(UnknownPiece::new(TextShape::Any, unknown.needs.clone()))
+                    self.add_unknown_words(UnknownPiece::new(TextShape::Any, unknown.needs.clone()));
                 }
                 TextPiece::Known(_) => self.add_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING)),
             }

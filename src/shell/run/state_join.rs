@@ -134,7 +134,7 @@ fn join_shadowed_variables(
             match frame.get_mut(name) {
                 Some(saved) if saved == other_saved => {}
                 Some(saved) => {
-                    *saved = Some(join_values_of_shadowed_variable([saved.take(), other_saved.clone()], name, world))
+                    *saved = Some(join_values_of_shadowed_variable([saved.take(), other_saved.clone()], name, world));
                 }
                 None => drop(frame.insert(name.clone(), other_saved.clone())),
             }

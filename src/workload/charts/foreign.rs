@@ -288,7 +288,7 @@ impl<'a> MisplacedValueSearch<'a> {
                 );
             }
             Some("replication") => {
-                self.add_unless_correct_key_is_set("architecture", correct_key, IntendedEffect::Replication(true))
+                self.add_unless_correct_key_is_set("architecture", correct_key, IntendedEffect::Replication(true));
             }
             _ => {}
         }

@@ -283,7 +283,7 @@ fn build_process_from_outcome(
     match process.start_commands.first() {
         Some(first) if !first.uses_image_script => process.argv.clone_from(&first.argv),
         _ if !outcome.has_script => {
-            process.argv = command_line.words.iter().map(super::way::format_with_placeholders).collect()
+            process.argv = command_line.words.iter().map(super::way::format_with_placeholders).collect();
         }
         _ => {}
     }

@@ -138,7 +138,7 @@ pub(crate) fn list_unapplied_fields(object: &Value) -> Vec<String> {
     match (name.group(), name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io", "HelmRelease") => add_unknown_fields(&mut fields, object, "spec", HELM_RELEASE),
         ("kustomize.toolkit.fluxcd.io", "Kustomization") => {
-            add_unknown_fields(&mut fields, object, "spec", KUSTOMIZATION)
+            add_unknown_fields(&mut fields, object, "spec", KUSTOMIZATION);
         }
         ("argoproj.io", "Application") => add_unknown_application_fields(&mut fields, object),
         ("argoproj.io", "ApplicationSet") => {

@@ -130,7 +130,7 @@ fn list_application_set_folders(document: &ManifestDocument, boundary: &PathBoun
             Some(("", rest)) if rest.contains("{{") && !array_at(spec, "/generators/0/git/directories").is_empty() => {}
             // A template parameter in the path may stand for any folder below the literal prefix of the path.
             Some((above, rest)) if rest.contains("{{") => {
-                folders.extend(file_folder.resolve_from_repository_root(above))
+                folders.extend(file_folder.resolve_from_repository_root(above));
             }
             Some((above, rest)) => {
                 let matching = file_folder

@@ -374,7 +374,7 @@ impl HelmInvocation {
                 ValuesArgument::Inline(layer) => files.push(layer.clone()),
                 ValuesArgument::File(file) => files.extend(YamlLayer::read_documents(file)),
                 ValuesArgument::InChart(path, _) => {
-                    files.extend(read_values_file_in_chart(origin.chart.as_ref(), path))
+                    files.extend(read_values_file_in_chart(origin.chart.as_ref(), path));
                 }
             }
         }

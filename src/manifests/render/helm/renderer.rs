@@ -144,7 +144,7 @@ impl<'a> HelmRenderer<'a> {
                 // A job is not deferred if only changed files are checked, because the servers in unchanged files then
                 // stay unknown.
                 Some(redis_free_chart) if self.options.changed.is_none() => {
-                    self.deferred_jobs.push((job, redis_free_chart))
+                    self.deferred_jobs.push((job, redis_free_chart));
                 }
                 _ => kept.push(job),
             }

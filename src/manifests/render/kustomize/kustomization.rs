@@ -315,7 +315,7 @@ impl KustomizationScan {
     fn scan_and_rewrite_file_references(&mut self, entry: &mut Value, role: InputRole, scope: ScanPosition) {
         match entry {
             Value::Array(items) => {
-                items.iter_mut().for_each(|item| self.scan_and_rewrite_file_references(item, role, scope))
+                items.iter_mut().for_each(|item| self.scan_and_rewrite_file_references(item, role, scope));
             }
             Value::Object(fields) => {
                 self.refuse_non_ascii_keys(fields);
@@ -390,7 +390,7 @@ impl KustomizationScan {
                 )));
             }
             Err(ResolvePathError::Absent) if !path.contains('\n') && is_url_or_git_address(path) => {
-                self.remote.push(path.to_owned())
+                self.remote.push(path.to_owned());
             }
             Err(ResolvePathError::Absent)
                 if role == InputRole::Resource

@@ -304,7 +304,7 @@ impl KustomizeOverlay {
                     }
                 }
                 InputRole::Resource | InputRole::Patch => {
-                    add_documents_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input)
+                    add_documents_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input);
                 }
                 InputRole::ConfigMapFile => origin.generator_files.push(input.file.clone()),
                 InputRole::Values | InputRole::Plugin | InputRole::Other => {}

@@ -162,10 +162,10 @@ impl WorkloadRow<'_> {
             WorkloadRisk::Idle => reasons.push("scaled to 0"),
             WorkloadRisk::Dying => reasons.push("refuses commands"),
             WorkloadRisk::Endangered => {
-                reasons.extend(standing.list_unsuppressed_known_findings().next().map(|finding| finding.rule.as_str()))
+                reasons.extend(standing.list_unsuppressed_known_findings().next().map(|finding| finding.rule.as_str()));
             }
             _ if standing.list_unsuppressed_known_findings().any(SavedFinding::is_denied) => {
-                reasons.push("but it breaks the policy")
+                reasons.push("but it breaks the policy");
             }
             _ if standing.headroom.is_none() => reasons.push("runs no server"),
             _ if standing.headroom == Some(Headroom::Enough) && self.counts != BySeverity::default() => {}

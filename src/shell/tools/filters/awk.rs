@@ -96,7 +96,7 @@ impl AwkProgram {
             }
             match self.selector.test_line(line, index + 1) {
                 LineSelection::Yes if line.is_exactly_one_line() => {
-                    self.print_items_for_line(&mut output, &line.text, needs)
+                    self.print_items_for_line(&mut output, &line.text, needs);
                 }
                 LineSelection::No => continue,
                 // With `exit` or `NR==n`, the program prints at most one line.

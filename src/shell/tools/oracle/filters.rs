@@ -336,7 +336,7 @@ fn envsubst_agrees_with_the_real_tool() {
             words.extend(format.as_deref());
             match run_real_tool(&words, &input.real) {
                 Some(real) if real.status != Some(127) => {
-                    assert_output_possible(&filtered.output, &real, &(&words, &input))
+                    assert_output_possible(&filtered.output, &real, &(&words, &input));
                 }
                 _ => left_out("the comparison with envsubst", "envsubst is not installed; it is part of gettext"),
             }

@@ -96,7 +96,7 @@ impl RegexNode {
         match self {
             Self::Group(_, node) | Self::Repeat { node, .. } => node.visit_self_and_descendants(visit),
             Self::Concat(nodes) | Self::Alternate(nodes) => {
-                nodes.iter().for_each(|node| node.visit_self_and_descendants(visit))
+                nodes.iter().for_each(|node| node.visit_self_and_descendants(visit));
             }
             Self::Set(_) | Self::StartAnchor | Self::EndAnchor => {}
         }
@@ -119,7 +119,7 @@ impl RegexNode {
     pub(super) fn depends_on_locale(&self) -> bool {
         let mut depends_on_locale = false;
         self.visit_self_and_descendants(&mut |node| {
-            depends_on_locale |= matches!(node, Self::Set(set) if set.depends_on_locale)
+            depends_on_locale |= matches!(node, Self::Set(set) if set.depends_on_locale);
         });
         depends_on_locale
     }
