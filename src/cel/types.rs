@@ -83,8 +83,8 @@ impl Type {
                 Self::List(Box::new(left.find_common_type(*right)?), left_length.max(right_length))
             }
             (Self::IntOrString, Self::Int | Self::Text(_) | Self::IntOrString)
-            | (Self::Int | Self::Text(_), Self::IntOrString) => Self::IntOrString,
-            (Self::Int, Self::Text(_)) | (Self::Text(_), Self::Int) => Self::IntOrString,
+            | (Self::Int, Self::Text(_) | Self::IntOrString)
+            | (Self::Text(_), Self::Int | Self::IntOrString) => Self::IntOrString,
             (left, right) if left == right => left,
             _ => return None,
         })

@@ -61,12 +61,7 @@ pub(crate) fn compare_project_states<'a>(
     let pairs = pair_old_and_new_workloads(&old, &new);
     let random_places = RandomFieldDetector::new(new.project);
     // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
-    let pair_groups: Vec<&[WorkloadPair]> = pairs
-        .chunk_by(|first, second| {
-            first.old_workload_index() == second.old_workload_index()
-                && first.new_workload_index() == second.new_workload_index()
-        })
-        .collect();
+    let pair_groups: Vec<&[WorkloadPair]> = pairs.chunk_by(have_same_workloads).collect();
     let outcomes = map_in_parallel(&pair_groups, |pairs| judge_pairs_and_keep_worst(pairs, &old, &new, &random_places));
     let mut old_decisions = judge_workloads(&old.policies.with_shown_advice(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
@@ -114,17 +109,34 @@ pub(crate) fn compare_project_states<'a>(
         }
         comparison.changes.extend(change);
     }
+    clear_findings_of_uncompared_workloads(&mut decisions, is_compared);
+    let mut result = ComparisonResult { comparison, workloads: new.workloads, decisions };
+    add_removed_workloads_with_harms(&mut result, old.workloads, harms_of_removed);
+    result
+}
+
+fn have_same_workloads(first: &WorkloadPair, second: &WorkloadPair) -> bool {
+    first.old_workload_index() == second.old_workload_index()
+        && first.new_workload_index() == second.new_workload_index()
+}
+
+fn clear_findings_of_uncompared_workloads(decisions: &mut [Vec<DetailedFinding>], is_compared: Vec<bool>) {
     for (findings, _) in decisions.iter_mut().zip(is_compared).filter(|(_, is_compared)| !is_compared) {
         findings.clear();
     }
-    let mut workloads = new.workloads;
-    for (workload, harms) in old.workloads.into_iter().zip(harms_of_removed) {
+}
+
+fn add_removed_workloads_with_harms<'a>(
+    result: &mut ComparisonResult<'a>,
+    old_workloads: Vec<ManifestWorkload<'a>>,
+    harms_of_removed: Vec<Vec<DetailedFinding>>,
+) {
+    for (workload, harms) in old_workloads.into_iter().zip(harms_of_removed) {
         if !harms.is_empty() {
-            workloads.push(workload);
-            decisions.push(harms);
+            result.workloads.push(workload);
+            result.decisions.push(harms);
         }
     }
-    ComparisonResult { comparison, workloads, decisions }
 }
 
 fn is_not_compared(change: &RedisChange) -> bool {
@@ -190,14 +202,7 @@ fn judge_updated_workload(
 ) -> PairOutcome {
     let (old_workload, workload) = (old_deployed.workload, new_deployed.workload);
     let relocation = destination::find_move_to_other_cluster_or_namespace(old_deployed, new_deployed);
-    let update = WorkloadUpdate {
-        old: old_workload,
-        new: workload,
-        relocation,
-        objects: list_changed_objects(old_workload, workload, random_places),
-        secrets: secrets::list_changed_secrets(old_workload, workload, random_places),
-        renames_generated_config_map: false,
-    };
+    let update = build_workload_update(old_workload, workload, relocation, random_places);
     let teardown = find_cascading_deletion(&old_deployed.deployers, &new_deployed.deployers, old, new);
     let lost_purpose = purposes::find_removed_or_weakened_purpose(old_workload, workload, old, new);
     let dropped = dropped::list_removed_namespace_and_claims(old_workload, workload, old, new);
@@ -250,6 +255,22 @@ fn judge_updated_workload(
     change.notes.extend(argo_note);
     change.notes.extend(lost_purpose.map(|lost| lost.note));
     PairOutcome { change: Some(change), harms, findings_under_old_purpose: under_old_purpose }
+}
+
+fn build_workload_update<'a>(
+    old: &'a ManifestWorkload<'a>,
+    new: &'a ManifestWorkload<'a>,
+    relocation: Option<Relocation>,
+    random_places: &RandomFieldDetector,
+) -> WorkloadUpdate<'a> {
+    WorkloadUpdate {
+        old,
+        new,
+        relocation,
+        objects: list_changed_objects(old, new, random_places),
+        secrets: secrets::list_changed_secrets(old, new, random_places),
+        renames_generated_config_map: false,
+    }
 }
 
 fn judge_removed_workload(removed: &DeployedWorkload, old: &ProjectState, new: &ProjectState) -> PairOutcome {

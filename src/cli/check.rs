@@ -24,7 +24,7 @@ use crate::check::{ProjectCheck, list_located_findings_on_exceptions, warn_about
 use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
-    ManifestWorkload, find_misplaced_resource_fields, report_namespace_labels_missing_for_workloads,
+    ManifestWorkload, Project, find_misplaced_resource_fields, report_namespace_labels_missing_for_workloads,
     report_non_string_values,
 };
 use crate::policy::{Policies, ShownAdvice};
@@ -76,11 +76,7 @@ impl CheckArgs {
         input.exclude_file_from_manifests(baseline_file);
         input.set_ruleset(policies.newest_ruleset());
         input.shows_all = outputs.shows_all;
-        let earlier = self
-            .before
-            .as_ref()
-            .map(|name| EarlierState::from_before_argument(name, input.paths(), &mut settings))
-            .transpose()?;
+        let earlier = self.resolve_earlier_state(&input, &mut settings)?;
         let mut threshold = self.threshold.with_defaults_from_settings(&settings);
         input.options.renders_all = earlier.is_some() && threshold.exit_code_depends_on_unchanged_inputs();
         let (LoadedProject { mut project, policies, .. }, earlier) = match earlier {
@@ -103,13 +99,7 @@ impl CheckArgs {
             && !input.options.is_rendering_disabled
             && can_dry_run_fix(&project, &report, input.paths())
         {
-            let editable = input.find_editable_files(&mut project, &settings);
-            report.rehearsal = Some(count_fixes_by_dry_run(
-                &mut project,
-                &editable,
-                &policies,
-                GateArgs::threshold_from_settings_file(&settings),
-            ));
+            store_fix_dry_run_in_report(&mut report, &mut project, &input, &settings, &policies);
         }
         drop(project); // Free the project first: only the report is needed now, and formatting it takes memory.
         // Unused exceptions are only reported for a full run. With partial findings, a used exception would look
@@ -137,6 +127,14 @@ impl CheckArgs {
         } else {
             self.input.resolve_input(settings)
         }
+    }
+
+    fn resolve_earlier_state(
+        &self,
+        input: &ProjectInput,
+        settings: &mut Settings,
+    ) -> Result<Option<EarlierState>, CliError> {
+        self.before.as_ref().map(|name| EarlierState::from_before_argument(name, input.paths(), settings)).transpose()
     }
 
     /// Builds the report for the present state, or for the change since `earlier` if that is given.
@@ -169,6 +167,18 @@ impl CheckArgs {
             _ => Ok(None),
         }
     }
+}
+
+fn store_fix_dry_run_in_report(
+    report: &mut RunReport,
+    project: &mut Project,
+    input: &ProjectInput,
+    settings: &Settings,
+    policies: &Policies,
+) {
+    let editable = input.find_editable_files(project, settings);
+    let gate = GateArgs::threshold_from_settings_file(settings);
+    report.rehearsal = Some(count_fixes_by_dry_run(project, &editable, policies, gate));
 }
 
 /// Prints the mistakes in manifests that are not findings. Returns those for which the API server would refuse the

@@ -129,34 +129,13 @@ fn sets_memory_limit_or_maxmemory(applied: &AppliedFileFix) -> bool {
 
 fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
     let FixRunOutcome {
-        files,
         applied,
         manual_fixes: by_hand,
         fixes_under_deployer_patches: patched,
-        refused,
         skipped_unsafe_count: unsafe_left,
-        over_quota,
-        is_partial,
         ..
     } = outcome;
-    let verb = if tense == SummaryTense::Fixed { "Fixed" } else { "Would fix" };
-    let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
-        (0, 0)
-            if !is_partial
-                && outcome.waiting.is_empty()
-                && outcome.withheld.is_empty()
-                && outcome.unwritten.is_empty()
-                && outcome.unfixed.is_empty() =>
-        {
-            "Nothing to fix.".to_owned()
-        }
-        (0, _) => "Nothing was fixed.".to_owned(),
-        (fixes, _) => format!(
-            "{verb} {} in {}.",
-            format_count_with_noun(fixes, "finding"),
-            format_count_with_noun(files.len(), "file")
-        ),
-    };
+    let total = describe_fixed_total(outcome, tense);
     let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, FileFixRisk::LargeStep(_))).count();
     let more = match unsafe_left + large_steps {
         0 => String::new(),
@@ -195,6 +174,37 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
         return Ok(());
     }
     write_added_memory_requests(page, outcome, tense)
+}
+
+fn describe_fixed_total(outcome: &FixRunOutcome, tense: SummaryTense) -> String {
+    let FixRunOutcome {
+        files,
+        applied,
+        manual_fixes: by_hand,
+        fixes_under_deployer_patches: patched,
+        refused,
+        over_quota,
+        is_partial,
+        ..
+    } = outcome;
+    let verb = if tense == SummaryTense::Fixed { "Fixed" } else { "Would fix" };
+    match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
+        (0, 0)
+            if !is_partial
+                && outcome.waiting.is_empty()
+                && outcome.withheld.is_empty()
+                && outcome.unwritten.is_empty()
+                && outcome.unfixed.is_empty() =>
+        {
+            "Nothing to fix.".to_owned()
+        }
+        (0, _) => "Nothing was fixed.".to_owned(),
+        (fixes, _) => format!(
+            "{verb} {} in {}.",
+            format_count_with_noun(fixes, "finding"),
+            format_count_with_noun(files.len(), "file")
+        ),
+    }
 }
 
 fn write_added_memory_requests(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {

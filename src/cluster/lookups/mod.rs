@@ -168,20 +168,7 @@ impl ClusterLookups {
                     page = (page / 10).max(1);
                     continue;
                 }
-                Err(LookupResponseError::NotFound) => {
-                    self.missing_kinds.record_not_found(kind);
-                    return Seen::Absent;
-                }
-                // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
-                // it.
-                Err(LookupResponseError::Forbidden) if kind.is_defined_by_crd() && kind.can_have_findings() => {
-                    return Seen::Absent;
-                }
-                // The permission to read VerticalPodAutoscalers is optional.
-                Err(LookupResponseError::Forbidden) if **kind == Kind::VERTICAL_POD_AUTOSCALER => return Seen::Absent,
-                Err(LookupResponseError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
-                Err(LookupResponseError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
-                Err(LookupResponseError::Other(reason)) => return Seen::Unknown(format!("{needs}: {reason}")),
+                Err(error) => return self.handle_list_error(error, list, &needs),
             };
             let Ok(response) = serde_json::from_slice::<ListResponsePage>(&text) else {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
@@ -213,6 +200,25 @@ impl ClusterLookups {
             }
         }
         Seen::Unknown(format!("{needs}: there are too many"))
+    }
+
+    /// Returns the result of a list request that failed, and remembers a kind that the cluster does not have.
+    fn handle_list_error(&self, error: LookupResponseError, list: &ListParameters<'_>, needs: &str) -> SeenObjects {
+        let kind = list.kind;
+        match error {
+            LookupResponseError::NotFound => {
+                self.missing_kinds.record_not_found(kind);
+                Seen::Absent
+            }
+            // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
+            // it.
+            LookupResponseError::Forbidden if kind.is_defined_by_crd() && kind.can_have_findings() => Seen::Absent,
+            // The permission to read VerticalPodAutoscalers is optional.
+            LookupResponseError::Forbidden if *kind == Kind::VERTICAL_POD_AUTOSCALER => Seen::Absent,
+            LookupResponseError::Forbidden => Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
+            LookupResponseError::TooLarge => Seen::Unknown(format!("{needs}: one is too large")),
+            LookupResponseError::Other(reason) => Seen::Unknown(format!("{needs}: {reason}")),
+        }
     }
 }
 

@@ -109,18 +109,8 @@ impl Intent {
                     || read_field_at_key(received, key).cloned(),
                     |field| field.read_effective_value(received),
                 );
-                let requested = requested.as_ref().and_then(parse_quantity_as_bytes);
-                let is_original = requested == entry.was.as_ref().and_then(parse_quantity_as_bytes);
-                // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.
-                let is_copied = requested
-                    == received_mark
-                        .entries
-                        .get(key)
-                        .and_then(|received_entry| parse_quantity_as_bytes(&received_entry.set));
-                lowers_request |= requested.is_some()
-                    && requested < parse_quantity_as_bytes(&entry.set)
-                    && !is_copied
-                    && (is_edit || !is_original);
+                lowers_request |=
+                    is_memory_request_lowered(requested.as_ref(), entry, received_mark.entries.get(key), is_edit);
             }
         }
         let mark_after_takeover = is_taken_over.then(|| {
@@ -163,6 +153,20 @@ impl Intent {
             update => update,
         }
     }
+}
+
+/// Returns true if the sender wants a lower memory request than the one that Plimsoll set, which `entry` records.
+fn is_memory_request_lowered(
+    requested: Option<&Value>,
+    entry: &Entry,
+    received_entry: Option<&Entry>,
+    is_edit: bool,
+) -> bool {
+    let requested = requested.and_then(parse_quantity_as_bytes);
+    let is_original = requested == entry.was.as_ref().and_then(parse_quantity_as_bytes);
+    // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.
+    let is_copied = requested == received_entry.and_then(|received_entry| parse_quantity_as_bytes(&received_entry.set));
+    requested.is_some() && requested < parse_quantity_as_bytes(&entry.set) && !is_copied && (is_edit || !is_original)
 }
 
 /// Clears the recorded value of each awaited directive that the user's manifest contains, because the directive would

@@ -24,7 +24,7 @@ use crate::fix::plan::AppliedFileFix;
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unwritten::UnwrittenReleaseFixes;
-use crate::manifests::{HelmRelease, Project};
+use crate::manifests::{HelmRelease, ManifestSet, Project};
 use crate::policy::Policies;
 use crate::rules::Edit;
 use crate::workload::ValueEdit;
@@ -77,38 +77,61 @@ pub(crate) fn fix_releases(
     outcome.applied = made.iter().map(|made| with_effect(made.release, convert_to_summary_entry(made))).collect();
     for (index, search) in &searches {
         for applied in &search.written_suggestions {
-            let is_alike = |other: &AppliedFileFix| {
-                other.file == applied.file && other.fixable.finding.workload == applied.fixable.finding.workload
-            };
-            let position = outcome.applied.iter().rposition(is_alike).map_or(outcome.applied.len(), |last| last + 1);
-            outcome.applied.insert(position, with_effect(*index, applied.clone()));
+            insert_after_fixes_of_same_file_and_workload(&mut outcome.applied, with_effect(*index, applied.clone()));
         }
         let anchor =
             rendered.get(index).and_then(|position| project.renderings.get(*position)?.rendering_source_file());
-        for (applied, danger) in list_changes_withheld_as_harmful(search, &progress, *index) {
-            outcome.unfixed.push(UnfixedFinding::withheld_for_danger(
-                &applied.fixable,
-                anchor.unwrap_or(&applied.file),
-                danger,
-                selection,
-            ));
-            outcome
-                .unrecommended_fixes
-                .push((Arc::clone(&applied.file), FindingId::from_finding(&applied.fixable.finding)));
-        }
+        let withheld = list_changes_withheld_as_harmful(search, &progress, *index);
+        record_withheld_changes(&mut outcome, withheld, anchor, selection);
         outcome.unrecommended_fixes.extend(list_fixes_blocked_by_ignored_resources(&prover, &progress, *index));
         let release = project.releases.list().get(*index);
         outcome
             .unwritten
             .extend(release.and_then(|release| report_unwritten_fixes(release, search, &progress, *index)));
     }
-    for (index, set) in progress.changed_renderings {
-        let old = rendered.get(&index).and_then(|position| project.renderings.get_mut(*position));
+    replace_changed_renderings(&mut project.renderings, progress.changed_renderings, &rendered);
+    outcome
+}
+
+fn insert_after_fixes_of_same_file_and_workload(fixes: &mut Vec<AppliedFileFix>, applied: AppliedFileFix) {
+    let is_alike = |other: &AppliedFileFix| {
+        other.file == applied.file && other.fixable.finding.workload == applied.fixable.finding.workload
+    };
+    let position = fixes.iter().rposition(is_alike).map_or(fixes.len(), |last| last + 1);
+    fixes.insert(position, applied);
+}
+
+fn record_withheld_changes(
+    outcome: &mut FixRunOutcome,
+    withheld: Vec<(&AppliedFileFix, &Danger)>,
+    anchor: Option<&str>,
+    selection: &FixSelection,
+) {
+    for (applied, danger) in withheld {
+        outcome.unfixed.push(UnfixedFinding::withheld_for_danger(
+            &applied.fixable,
+            anchor.unwrap_or(&applied.file),
+            danger,
+            selection,
+        ));
+        outcome
+            .unrecommended_fixes
+            .push((Arc::clone(&applied.file), FindingId::from_finding(&applied.fixable.finding)));
+    }
+}
+
+/// Replaces the renderings of the changed releases. `positions` maps a release's index to its place in `renderings`.
+fn replace_changed_renderings(
+    renderings: &mut [ManifestSet],
+    changed: BTreeMap<usize, Rc<ManifestSet>>,
+    positions: &BTreeMap<usize, usize>,
+) {
+    for (index, set) in changed {
+        let old = positions.get(&index).and_then(|position| renderings.get_mut(*position));
         if let Some((old, new)) = old.zip(Rc::into_inner(set)) {
             *old = new;
         }
     }
-    outcome
 }
 
 /// Searches for edits until no release gets another fix. Returns the fixes that were made, sorted by release, and the

@@ -244,7 +244,9 @@ impl EditSearch {
             Err(_) if tried.len() > 1 => self.tries_edits_one_at_a_time = true,
             // Values that harm their own release are not recorded, so that they are not suggested to the user.
             Err(EditRejection::HarmsOwnRelease(reason)) => {
-                findings.iter().for_each(|id| self.record_refusal_and_advance(id, reason.clone(), Vec::new()));
+                for id in &findings {
+                    self.record_refusal_and_advance(id, reason.clone(), Vec::new());
+                }
             }
             Err(EditRejection::HarmsOtherRelease(reason)) => {
                 for id in &findings {

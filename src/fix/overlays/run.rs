@@ -81,12 +81,7 @@ pub(in crate::fix) fn fix_overlays(
                 subject.replan_fixes_and_return_previous(set, (policies, selection), &newly_limited);
             }
         }
-        // A chart may generate random passwords, so a second build shows which fields differ without any edit.
-        for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_helm_charts()) {
-            if let Ok(second_build) = subject.build_with_edited_files(project, policies, &DraftFiles::new()) {
-                subject.fixes.proof.allow_randomly_generated_fields(&second_build);
-            }
-        }
+        allow_random_fields_of_charts(&mut subjects, project, policies);
         let locks = OverlayFileLocks { editable: editable_files, overlays: &project.overlays };
         let attempt = OverlayFixAttempt { project, policies, locks, subjects: &subjects };
         let failure = match attempt.edit_files_and_verify_builds() {
@@ -111,15 +106,32 @@ pub(in crate::fix) fn fix_overlays(
             let Some(set) = project.renderings.get_mut(subject.index) else { continue };
             let previous_changes =
                 subject.replan_fixes_and_return_previous(set, (policies, selection), &newly_limited).changed;
-            let dropped =
-                previous_changes.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
-            fixed.outcome.unproved_patches.extend(dropped.filter_map(|changed| build_patch_to_paste(subject, changed)));
-            fixed
-                .abandon_reasons
-                .extend(subject.abandoned_workloads.iter().map(|(id, reason)| ((subject.index, *id), reason.clone())));
+            record_abandoned_fixes(&mut fixed, subject, &previous_changes);
         }
     }
     fixed
+}
+
+fn allow_random_fields_of_charts(subjects: &mut [OverlayToFix], project: &Project, policies: &Policies) {
+    // A chart may generate random passwords, so a second build shows which fields differ without any edit.
+    for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_helm_charts()) {
+        if let Ok(second_build) = subject.build_with_edited_files(project, policies, &DraftFiles::new()) {
+            subject.fixes.proof.allow_randomly_generated_fields(&second_build);
+        }
+    }
+}
+
+/// Records a patch to paste for each change that `subject` no longer plans, and why its workloads were abandoned.
+fn record_abandoned_fixes(
+    fixed: &mut FixedOverlays,
+    subject: &OverlayToFix,
+    previous_changes: &[ObjectWithPlannedChanges],
+) {
+    let dropped = previous_changes.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
+    fixed.outcome.unproved_patches.extend(dropped.filter_map(|changed| build_patch_to_paste(subject, changed)));
+    fixed
+        .abandon_reasons
+        .extend(subject.abandoned_workloads.iter().map(|(id, reason)| ((subject.index, *id), reason.clone())));
 }
 
 /// Counts the skipped Unsafe fixes. Overlays that build the same servers count only once.

@@ -78,24 +78,7 @@ fn build_node_draft<'a>(
         draft.generate_governing_service(&name);
         draft.facts.lacks_governing_service = true;
     }
-    let probe = |timeout, failures| {
-        build_ping_probe(&[
-            ("initialDelaySeconds", 5),
-            ("timeoutSeconds", timeout),
-            ("periodSeconds", 5),
-            ("failureThreshold", failures),
-        ])
-    };
-    // The operator's liveness script also accepts a server that is loading or has lost its master.
-    let mut liveness = probe(5, 5);
-    let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
-    json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
-    let server = json!({
-        "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
-        "command": ["valkey-server", "/config/valkey.conf"],
-        "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
-    });
-    draft.set_value_at(CONTAINER, server);
+    draft.set_value_at(CONTAINER, build_server_container(resource));
     for probe in PROBES {
         draft.record_derived_from_field(&format!("{CONTAINER}/{probe}"), "/spec/containers");
     }
@@ -132,6 +115,26 @@ fn build_node_draft<'a>(
         );
     }
     draft
+}
+
+fn build_server_container(resource: &OperatorResource) -> Value {
+    let probe = |timeout, failures| {
+        build_ping_probe(&[
+            ("initialDelaySeconds", 5),
+            ("timeoutSeconds", timeout),
+            ("periodSeconds", 5),
+            ("failureThreshold", failures),
+        ])
+    };
+    // The operator's liveness script also accepts a server that is loading or has lost its master.
+    let mut liveness = probe(5, 5);
+    let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
+    json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
+    json!({
+        "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
+        "command": ["valkey-server", "/config/valkey.conf"],
+        "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
+    })
 }
 
 fn add_exporter_if_enabled(draft: &mut ComponentDraft) {

@@ -89,9 +89,7 @@ impl SceneRule for DataLeftBehind {
 
 fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Violation> {
     let report = |directive: Option<&str>, message: String, advice: &str| {
-        let subject = &succession.new.unwrap_or(succession.old).name;
-        DataLeftBehind::finding(scene.workload(), subject, choose_finding_place(scene, succession, directive), message)
-            .with_fix(Fix::display(advice))
+        build_finding(scene, succession, directive, message, advice)
     };
     Some(match &succession.data_outcome {
         PredictedDataOutcome::Deleted(deletion) => {
@@ -107,34 +105,7 @@ fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<V
             let advice = advice_to_avoid_stopping_all_pods(&stop);
             report(None, message, advice).mark_as_found_only_in_files()
         }
-        PredictedDataOutcome::LeftBehind { from, .. } if succession.new.is_none() => {
-            let message = format!(
-                "the server is removed, and its data stays behind in {}",
-                describe_old_data_location(scene, from)
-            );
-            report(None, message, "keep the server, or first save a copy with `redis-cli --rdb`")
-                .with_severity(Severity::Medium)
-        }
-        PredictedDataOutcome::LeftBehind { from, to: Some(to) }
-            if from.is_on_same_volume_as(to) && scene.workload_relocation().is_none() =>
-        {
-            report(
-                None,
-                format!("the server starts empty in another folder of {from}, and its data stays behind"),
-                "keep `dir`, the mount and its subPath, or move the files in an init container",
-            )
-        }
-        PredictedDataOutcome::LeftBehind { from, to } => {
-            let place = to.as_ref().map_or_else(|| "without a lasting volume".to_owned(), |to| format!("on {to}"));
-            report(
-                None,
-                format!(
-                    "the data stays behind in {}; the server starts empty {place}",
-                    describe_old_data_location(scene, from)
-                ),
-                "keep that volume at the data directory, or run the new server beside the old one and copy the data first",
-            )
-        }
+        PredictedDataOutcome::LeftBehind { from, to } => report_data_left_behind(scene, succession, from, to.as_ref()),
         PredictedDataOutcome::FileRenamed(home, directive) => report(
             Some(directive),
             format!("{directive} changes, so the server ignores its files in {home} and starts empty"),
@@ -158,6 +129,47 @@ fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<V
         | PredictedDataOutcome::VolumeKept(_)
         | PredictedDataOutcome::SnapshotIgnored(_) => return None,
     })
+}
+
+fn report_data_left_behind(
+    scene: &Scene,
+    succession: &ServerChange,
+    from: &DataLocation,
+    to: Option<&DataLocation>,
+) -> Violation {
+    let report = |message: String, advice: &str| build_finding(scene, succession, None, message, advice);
+    if succession.new.is_none() {
+        let message =
+            format!("the server is removed, and its data stays behind in {}", describe_old_data_location(scene, from));
+        return report(message, "keep the server, or first save a copy with `redis-cli --rdb`")
+            .with_severity(Severity::Medium);
+    }
+    if to.is_some_and(|to| from.is_on_same_volume_as(to)) && scene.workload_relocation().is_none() {
+        return report(
+            format!("the server starts empty in another folder of {from}, and its data stays behind"),
+            "keep `dir`, the mount and its subPath, or move the files in an init container",
+        );
+    }
+    let place = to.map_or_else(|| "without a lasting volume".to_owned(), |to| format!("on {to}"));
+    report(
+        format!(
+            "the data stays behind in {}; the server starts empty {place}",
+            describe_old_data_location(scene, from)
+        ),
+        "keep that volume at the data directory, or run the new server beside the old one and copy the data first",
+    )
+}
+
+fn build_finding(
+    scene: &Scene,
+    succession: &ServerChange,
+    directive: Option<&str>,
+    message: String,
+    advice: &str,
+) -> Violation {
+    let subject = &succession.new.unwrap_or(succession.old).name;
+    DataLeftBehind::finding(scene.workload(), subject, choose_finding_place(scene, succession, directive), message)
+        .with_fix(Fix::display(advice))
 }
 
 fn severity_of_claim_deletion(deletion: &ClaimDeletion) -> Severity {

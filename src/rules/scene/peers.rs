@@ -38,6 +38,14 @@ pub(crate) struct PeerWorkload<'a> {
     object: &'a Value,
 }
 
+impl PeerWorkload<'_> {
+    /// Returns true if the workload runs no server, and its Sentinels, if any were recognized, know no master's host.
+    fn has_no_servers_and_no_known_master(&self) -> bool {
+        let mut masters = self.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
+        self.workload.servers().next().is_none() && masters.all(|master| has_placeholder(master.host.as_bytes()))
+    }
+}
+
 impl<'a> Scene<'a> {
     /// Returns the scene of another workload of the same Redis installation.
     pub(crate) fn scene_for_peer_workload<'b>(&'b self, peer: &'b PeerWorkload) -> Scene<'b> {
@@ -61,10 +69,10 @@ impl<'a> Scene<'a> {
         let candidates =
             self.list_candidate_workloads(strip_role_suffix(&self.workload().object.name), QUICK_SEARCH_LIMIT);
         let named = candidates.filter(|other| is_named_sentinel(other) && self.is_other_top_level_workload(other));
-        named.take(MAX_MODELS_PER_SEARCH).filter_map(|other| self.parse_peer_workload(other)).any(|other| {
-            let mut masters = other.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
-            other.workload.servers().next().is_none() && masters.all(|master| has_placeholder(master.host.as_bytes()))
-        })
+        named
+            .take(MAX_MODELS_PER_SEARCH)
+            .filter_map(|other| self.parse_peer_workload(other))
+            .any(|other| other.has_no_servers_and_no_known_master())
     }
 
     /// Parses the other workloads of the namespace whose Pod spec or ConfigMaps may contain one of `texts`.
@@ -90,13 +98,10 @@ impl<'a> Scene<'a> {
         let candidates = self.list_candidate_workloads(strip_role_suffix(&own.object.name), QUICK_SEARCH_LIMIT);
         let candidates =
             candidates.filter(|other| json::mentions(other, "sentinel") && self.is_other_top_level_workload(other));
-        let watcher = candidates.take(MAX_MODELS_PER_SEARCH).filter_map(|other| self.parse_peer_workload(other)).find(
-            |other| {
-                let Some(sentinels) = &other.workload.sentinels else { return false };
-                let is_unknown = sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()));
-                is_unknown && other.workload.servers().next().is_none()
-            },
-        )?;
+        let watcher = candidates
+            .take(MAX_MODELS_PER_SEARCH)
+            .filter_map(|other| self.parse_peer_workload(other))
+            .find(|other| other.workload.sentinels.is_some() && other.has_no_servers_and_no_known_master())?;
         (own.topology != Topology::Standalone || self.has_replicas_in_other_workloads())
             .then_some(watcher.workload.object)
     }

@@ -255,20 +255,30 @@ impl HelmInvocation {
             arguments.push(format_values_option(&file));
         }
         arguments.extend(["--".into(), self.release.as_str().into(), copy.clone().into()]);
-        let mut missing = MissingValueWorkarounds::default();
-        missing.lacks_dependency = !copier.left_out.is_empty();
+        let lacks_dependency = !copier.left_out.is_empty();
+        let mut missing = MissingValueWorkarounds { lacks_dependency, ..MissingValueWorkarounds::default() };
         let rendered = if self.tolerates_missing_values {
             missing.retry_helm_with_workarounds(tools, &copy, &arguments)
         } else {
             tools.run_helm_template(&arguments)
         };
-        let mut text = rendered.map_err(|error| {
+        let text = rendered.map_err(|error| {
             self.attribute_error_to_stand_in(
                 tools,
                 self.replace_temporary_paths_in_error(error, scratch, &folder),
                 copier.left_out.first(),
             )
         })?;
+        let text = self.apply_post_renderers(tools, scratch, text)?;
+        Ok(text + missing.to_trailing_comment().as_str())
+    }
+
+    fn apply_post_renderers(
+        &self,
+        tools: &RenderTools,
+        scratch: &Path,
+        mut text: String,
+    ) -> Result<String, RenderError> {
         for renderer in &self.post_renderers {
             let mut kustomization = json!({"resources": ["rendered.yaml"]});
             for field in ["patches", "images"] {
@@ -283,7 +293,7 @@ impl HelmInvocation {
                 may_leave_folder: false,
             })?;
         }
-        Ok(text + missing.to_trailing_comment().as_str())
+        Ok(text)
     }
 
     /// Parses the output of Helm into a set of manifests, and adds Flux's common labels and annotations.

@@ -315,7 +315,9 @@ impl KustomizationScan {
     fn scan_and_rewrite_file_references(&mut self, entry: &mut Value, role: InputRole, scope: ScanPosition) {
         match entry {
             Value::Array(items) => {
-                items.iter_mut().for_each(|item| self.scan_and_rewrite_file_references(item, role, scope));
+                for item in items {
+                    self.scan_and_rewrite_file_references(item, role, scope);
+                }
             }
             Value::Object(fields) => {
                 self.refuse_non_ascii_keys(fields);

@@ -158,18 +158,13 @@ fn check_maxmemory_suffices_for_threads(scene: &Scene, server: &DragonflyServer)
         }
         DragonflyThreadCount::Unknown if max_threads == 0 => (1, resources, " or more", by_flag),
         DragonflyThreadCount::Node if max_threads < PLAUSIBLE_NODE_CORES => {
-            let cores = if max_threads == 1 { "1 core".to_owned() } else { format!("{max_threads} cores") };
-            let message = format!(
-                "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
-                 maxmemory is {maxmemory_text}"
-            );
-            let fix = server
-                .build_manual_advice(vec![server.step_to_set_flag("proactor_threads", &max_threads.min(2)).into()]);
-            return Some(
-                build_startup_finding(scene, server, "threads", resources, &message)
-                    .with_severity(Severity::Medium)
-                    .with_fix(fix),
-            );
+            return Some(build_finding_for_node_with_more_cores(
+                scene,
+                server,
+                resources,
+                max_threads,
+                &maxmemory_text,
+            ));
         }
         DragonflyThreadCount::Node | DragonflyThreadCount::Unknown => return None,
     };
@@ -194,6 +189,22 @@ fn check_maxmemory_suffices_for_threads(scene: &Scene, server: &DragonflyServer)
             .with_severity(severity)
             .with_gap_to_allowed_value(fraction_of(needed_bytes - maxmemory.bytes, needed_bytes)),
     )
+}
+
+fn build_finding_for_node_with_more_cores(
+    scene: &Scene,
+    server: &DragonflyServer,
+    resources: Place,
+    max_threads: u64,
+    maxmemory_text: &str,
+) -> Violation {
+    let cores = if max_threads == 1 { "1 core".to_owned() } else { format!("{max_threads} cores") };
+    let message = format!(
+        "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
+         maxmemory is {maxmemory_text}"
+    );
+    let fix = server.build_manual_advice(vec![server.step_to_set_flag("proactor_threads", &max_threads.min(2)).into()]);
+    build_startup_finding(scene, server, "threads", resources, &message).with_severity(Severity::Medium).with_fix(fix)
 }
 
 /// Returns the steps that raise maxmemory to `needed_bytes`, and raise the memory limit too if that is necessary.

@@ -96,7 +96,9 @@ impl RegexNode {
         match self {
             Self::Group(_, node) | Self::Repeat { node, .. } => node.visit_self_and_descendants(visit),
             Self::Concat(nodes) | Self::Alternate(nodes) => {
-                nodes.iter().for_each(|node| node.visit_self_and_descendants(visit));
+                for node in nodes {
+                    node.visit_self_and_descendants(visit);
+                }
             }
             Self::Set(_) | Self::StartAnchor | Self::EndAnchor => {}
         }
