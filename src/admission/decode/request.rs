@@ -107,15 +107,24 @@ impl ScaleRequest {
     }
 }
 
-/// Returns true if the object's name or its `spec.serviceName` is far longer than Kubernetes allows. The API server
-/// calls mutating webhooks before it validates names, and every finding contains a copy of the name.
+/// Returns true if the name of the object, of its governing Service or of a container is far longer than Kubernetes
+/// allows. The API server calls mutating webhooks before it validates names, and every finding contains a copy of them.
 pub(crate) fn has_oversized_name(request: &Request) -> bool {
     const MAX_BYTES: usize = 1024;
     let objects = [Some(&request.object), request.old.as_ref()].into_iter().flatten();
     let mut names = objects.map(|object| ObjectRef::of(object)).chain([request.target.clone()]);
     kubernetes::text_at(&request.object, "/spec/serviceName").len() > MAX_BYTES
+        || measure_longest_container_name(&request.object) > MAX_BYTES
         || names
             .any(|name| name.api_version.len() + name.kind.len() + name.namespace.len() + name.name.len() > MAX_BYTES)
+}
+
+fn measure_longest_container_name(object: &Value) -> usize {
+    let Some(template) = Kind::of(&ObjectRef::of(object)).and_then(|kind| json::at(object, kind.template?)) else {
+        return 0;
+    };
+    let containers = ["/spec/containers", "/spec/initContainers"].map(|list| kubernetes::array_at(template, list));
+    containers.into_iter().flatten().map(|container| kubernetes::text_at(container, "/name").len()).max().unwrap_or(0)
 }
 
 fn read_operation(request: &AdmissionRequest<'_>) -> Option<Operation> {
@@ -128,4 +137,32 @@ fn read_operation(request: &AdmissionRequest<'_>) -> Option<Operation> {
 
 fn format_api_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn create(object: Value) -> Request {
+        let (target, user) = (ObjectRef::of(&object), String::new());
+        Request { operation: Operation::Create, subresource: None, target, object: Arc::new(object), old: None, user }
+    }
+
+    #[test]
+    fn a_container_name_of_more_than_a_kibibyte_is_oversized() {
+        for list in ["containers", "initContainers"] {
+            for (length, is_oversized) in [(1024, false), (1025, true)] {
+                let spec = json!({list: [{"name": "redis"}, {"name": "a".repeat(length)}]});
+                let pod = json!({"apiVersion": "v1", "kind": "Pod", "spec": spec});
+                let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "spec": {"template": {"spec": spec}}});
+                assert_eq!(
+                    [pod, set].map(|object| has_oversized_name(&create(object))),
+                    [is_oversized; 2],
+                    "{list} {length}"
+                );
+            }
+        }
+    }
 }
