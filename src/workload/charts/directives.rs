@@ -12,15 +12,15 @@ const DEFAULT_POLICY: &str = "noeviction";
 /// The Helm values key that accepts directives. Each variant is one form of that key's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Directives {
-    /// A string in the syntax of redis.conf.
+    /// The Helm values key of a string in the syntax of redis.conf.
     Lines(&'static str),
-    /// A list of redis.conf lines.
+    /// The Helm values key of a list of redis.conf lines.
     LineList(&'static str),
-    /// A map from directive to value.
+    /// The Helm values key of a map from directive name to value.
     Map(&'static str),
-    /// A list of maps from directive to value.
+    /// The Helm values key of a list of maps from directive name to value.
     MapList(&'static str),
-    /// A list of command-line arguments.
+    /// The Helm values key of a list of command-line arguments for the server.
     Options(&'static str),
     /// Dedicated keys for maxmemory and the eviction policy, and a list of redis.conf lines for the other directives.
     /// Setting `maxmemory` makes the chart write the policy too.
@@ -41,7 +41,8 @@ pub(crate) struct DirectiveEdit {
 pub(crate) enum DirectiveForm {
     /// The directive's value is the key's whole value.
     Whole,
-    /// The directive is one line of a string. The chart drops `default_lines` once the key has a value.
+    /// The directive is one line of a string. The chart drops its `default_lines` of redis.conf once the user sets that
+    /// string.
     Line { default_lines: &'static [&'static str] },
     /// The directive is written as these items of a list.
     Items(Vec<Value>),
@@ -67,8 +68,8 @@ impl Directives {
         if let Self::Map(key) = self { key.to_owned() } else { self.values_key_for_directive(directive) }
     }
 
-    /// Returns the key of the list of lines that can also set a directive with a dedicated key; `None` for any other
-    /// directive.
+    /// Returns the Helm values key of the list of redis.conf lines, if `directive` is maxmemory and the chart also has
+    /// a dedicated key for it; otherwise `None`.
     pub(crate) fn find_alternative_list_key(self, directive: &str) -> Option<&'static str> {
         match self {
             Self::Named { others, .. } if directive == MAXMEMORY => Some(others),
@@ -86,34 +87,34 @@ impl Directives {
     pub(crate) fn build_directive_edit(
         self,
         key_prefix: &str,
-        name: &str,
+        directive: &str,
         value: &str,
         default_lines: &'static [&'static str],
     ) -> DirectiveEdit {
         let form = match self {
             Self::Lines(_) => DirectiveForm::Line { default_lines },
-            Self::Named { .. } if name == MAXMEMORY => DirectiveForm::Whole,
+            Self::Named { .. } if directive == MAXMEMORY => DirectiveForm::Whole,
             Self::Map(_) => DirectiveForm::Whole,
-            Self::LineList(_) | Self::Named { .. } => DirectiveForm::Items(vec![format!("{name} {value}").into()]),
-            Self::MapList(_) => DirectiveForm::Items(vec![json!({name: value})]),
+            Self::LineList(_) | Self::Named { .. } => DirectiveForm::Items(vec![format!("{directive} {value}").into()]),
+            Self::MapList(_) => DirectiveForm::Items(vec![json!({directive: value})]),
             Self::Options(_) => {
-                DirectiveForm::Items(directive_to_arguments(name, value).into_iter().map(Value::from).collect())
+                DirectiveForm::Items(directive_to_arguments(directive, value).into_iter().map(Value::from).collect())
             }
         };
         DirectiveEdit {
-            key: format!("{key_prefix}{}", self.values_key_for_directive(name)),
-            name: name.to_owned(),
+            key: format!("{key_prefix}{}", self.values_key_for_directive(directive)),
+            name: directive.to_owned(),
             value: value.to_owned(),
             form,
         }
     }
 
-    /// Returns the Helm keys and values that set a directive in a chart with a dedicated maxmemory key. They preserve
-    /// the server's eviction policy, since the chart's default would evict keys. `merged_values` includes the chart's
-    /// defaults, and `user_values` does not.
+    /// Returns the Helm keys and values that set maxmemory or its policy through the chart's dedicated keys, without
+    /// switching to the chart's default policy, which evicts keys. Empty if those keys can't be used. `merged_values`
+    /// includes the chart's defaults, and `user_values` does not.
     pub(crate) fn list_dedicated_key_values<'v>(
         self,
-        name: &str,
+        directive: &str,
         value: &'v str,
         merged_values: &Value,
         user_values: &Value,
@@ -123,7 +124,7 @@ impl Directives {
             find_by_dotted_key(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
         let keeps_choice =
             find_by_dotted_key(user_values, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
-        match name {
+        match directive {
             MAXMEMORY if is_in_force => vec![(maxmemory, value)],
             MAXMEMORY if keeps_choice => vec![(maxmemory, value), (policy, DEFAULT_POLICY)],
             POLICY if is_in_force => vec![(policy, value)],
@@ -165,35 +166,36 @@ impl Directives {
 
     /// Formats a directive's Helm key and value as the text that follows "set" in advice. `key_prefix` is prepended to
     /// each key.
-    pub(crate) fn format_assignment_for_advice(self, key_prefix: &str, name: &str, value: &str) -> String {
-        let key = format!("{key_prefix}{}", self.values_key_for_directive(name));
+    pub(crate) fn format_assignment_for_advice(self, key_prefix: &str, directive: &str, value: &str) -> String {
+        let key = format!("{key_prefix}{}", self.values_key_for_directive(directive));
         match self {
-            Self::Lines(_) => format!("`{name} {value}` in {key}"),
+            Self::Lines(_) => format!("`{directive} {value}` in {key}"),
             // Without quotes, YAML would read the value as a boolean or as an empty string.
             Self::Map(map) if matches!(value, "yes" | "no" | "\"\"") => {
-                format!("`{{{name}: '{value}'}}` in {key_prefix}{map}")
+                format!("`{{{directive}: '{value}'}}` in {key_prefix}{map}")
             }
-            Self::Map(map) if name.contains(' ') || value.contains([' ', '"']) => {
-                format!("`{{{name}: {value}}}` in {key_prefix}{map}")
+            Self::Map(map) if directive.contains(' ') || value.contains([' ', '"']) => {
+                format!("`{{{directive}: {value}}}` in {key_prefix}{map}")
             }
             Self::Map(_) => format!("{key} to {value}"),
-            Self::Named { policy, .. } if name == MAXMEMORY => {
+            Self::Named { policy, .. } if directive == MAXMEMORY => {
                 format!("{key} to {value} and choose {key_prefix}{policy}")
             }
-            Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
-            Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
+            Self::LineList(_) | Self::Named { .. } => format!("`[{directive} {value}]` in {key}"),
+            Self::MapList(_) => format!("`[{directive}: {value}]` in {key}"),
             // Each argument must be a separate list item, quoted so that YAML reads it as a string.
             Self::Options(_)
                 if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
             {
-                format!("`{:?}` in {key}", directive_to_arguments(name, value))
+                format!("`{:?}` in {key}", directive_to_arguments(directive, value))
             }
-            Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),
+            Self::Options(_) => format!("`[--{directive}, {value}]` in {key}"),
         }
     }
 }
 
-/// Returns a list if the value has several words, since the chart passes a string as a single argument.
+/// Converts a directive's value into a Helm value: a list if it has several words, since the chart passes a string as a
+/// single argument.
 fn to_list_if_several_words(value: &str) -> Value {
     if value.contains(' ') { value.split(' ').collect() } else { value.trim_matches('"').into() }
 }

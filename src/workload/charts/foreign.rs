@@ -19,7 +19,7 @@ const SECRETS: [&str; 3] = ["auth.existingSecret", "existingSecret", "auth.users
 const SECRET_KEYS: [&str; 4] =
     ["auth.existingSecretPasswordKey", "auth.existingSecretKey", "existingSecretPasswordKey", "authKey"];
 
-/// The directives to search for: an application notices if one of them is ignored.
+/// The directives that are reported if set under a Helm key that the chart ignores, since applications depend on them.
 const DIRECTIVES: [&str; 7] =
     ["maxmemory", "maxmemory-policy", "appendonly", "appendfsync", "save", "requirepass", "notify-keyspace-events"];
 
@@ -29,7 +29,8 @@ pub(crate) struct UserReleaseValues {
     pub(crate) values: Value,
     /// The key prefix of the workload's chart, such as `valkey.`; empty unless the chart is a subchart.
     pub(crate) prefix: String,
-    /// Other key prefixes in the values that seem to be meant for a Redis server, but that configure none.
+    /// The key prefixes elsewhere in the Helm values that seem to be meant for a Redis server, but from which no server
+    /// is rendered.
     pub(crate) stray_prefixes: Vec<String>,
     /// True if the workload's chart rendered a Secret of its own.
     pub(crate) makes_secret: bool,
@@ -52,10 +53,10 @@ impl UserReleaseValues {
 /// values.
 pub(crate) struct MisplacedValue {
     pub(crate) key: String,
-    /// The key under which the chart reads this setting, if known.
+    /// The Helm values key under which the chart does read the misplaced setting; `None` if no such key is known.
     pub(crate) correct_key: Option<String>,
     pub(crate) intent: IntendedEffect,
-    /// True if the key is outside the chart's prefix in the release's values.
+    /// True if the misplaced key is outside the part of the Helm values that the server's chart receives.
     pub(crate) is_outside_chart_prefix: bool,
 }
 
@@ -92,8 +93,7 @@ impl ChartRelease {
         for start in std::iter::once(&release.prefix).chain(&release.stray_prefixes) {
             search.searched_prefix = start;
             for section in SECTION_PREFIXES.into_iter().filter(|section| self.is_targeted_by_section(section)) {
-                // Outside the chart's prefix, `redis.` and `valkey.` are searched as prefixes, so skip them as
-                // sections.
+                // `redis.` and `valkey.` at the top level are searched separately as stray prefixes, so skip them here.
                 if search.is_searching_outside_chart_prefix()
                     && start.is_empty()
                     && ["redis.", "valkey."].contains(&section)
@@ -112,13 +112,14 @@ impl ChartRelease {
         search.misplaced
     }
 
-    /// Returns the Helm values key that enables the server's PersistentVolumeClaim.
+    /// Returns the Helm values key that enables the server's PersistentVolumeClaim; `None` if the chart has no such
+    /// switch.
     pub(crate) fn persistence_enabled_key(self) -> Option<&'static str> {
         self.server.persistence?.first().copied()
     }
 
-    /// Returns true if the Helm values under a prefix such as `replica.` are meant for this workload. Values for all
-    /// servers count only for the master.
+    /// Returns true if the Helm values under a prefix such as `replica.` are meant for this workload. A prefix that
+    /// names no replicas counts as meant for the master.
     fn is_targeted_by_section(self, section_prefix: &str) -> bool {
         let is_of_replicas = |key: &str| key.starts_with("replica.") || key.starts_with("slave.");
         matches!(self.server.selector, SectionSelector::Component("node"))
@@ -307,19 +308,20 @@ impl<'a> MisplacedValueSearch<'a> {
         &mut self,
         keys: &[impl AsRef<str>],
         correct_key: Option<&str>,
-        intent: fn(String) -> IntendedEffect,
+        to_intended_effect: fn(String) -> IntendedEffect,
     ) {
         for key in keys.iter().map(AsRef::as_ref) {
             // A value that contains a Helm template can't be compared with the rendered manifest.
             if let Some(text) = self.get_value_under_searched_prefix(key).and_then(Value::as_str)
                 && !text.contains("{{")
             {
-                self.add_unless_correct_key_is_set(key, correct_key, intent(text.to_owned()));
+                self.add_unless_correct_key_is_set(key, correct_key, to_intended_effect(text.to_owned()));
             }
         }
     }
 
-    /// Records `key` as misplaced unless `correct_key` has a value, which includes the case that both are the same key.
+    /// Records the Helm key `key` as misplaced unless `correct_key` has a value, which includes the case that both are
+    /// the same key.
     fn add_unless_correct_key_is_set(&mut self, key: &str, correct_key: Option<&str>, intent: IntendedEffect) {
         if self.get_value_under_chart_prefix(correct_key).is_none() {
             self.add_misplaced_value(key, correct_key, intent);

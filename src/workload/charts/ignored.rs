@@ -28,14 +28,15 @@ pub(crate) struct IgnoredResources {
     pub(crate) key: String,
     /// The key under which the chart reads the resources or the preset.
     pub(crate) correct_key: String,
-    /// True if `key` is outside the chart's prefix, so that its sibling keys are ignored too.
+    /// True if `key` is outside the part of the Helm values that the server's chart receives, so that its sibling keys
+    /// are ignored too.
     pub(crate) is_outside_chart_prefix: bool,
 }
 
 impl ChartRelease {
-    /// Finds resources or a preset that the user set under an ignored key, while the server has the chart's default
-    /// size. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys` are the top-level keys
-    /// from which no workload is rendered.
+    /// Finds resources or a `resourcesPreset` under a Helm key that the chart ignores; `None` if there are none, or if
+    /// the correct key sets memory. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys`
+    /// are the top-level keys from which no workload is rendered.
     pub(crate) fn find_ignored_resources(
         self,
         values: &Value,
@@ -113,8 +114,8 @@ impl ChartRelease {
         ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
     }
 
-    /// Lists the sections of the Helm values that the release may read. With Sentinel, Bitnami's charts read only one
-    /// section.
+    /// Lists the sections of the Helm values, such as `master` and `replica`, that the release may read. With Sentinel,
+    /// Bitnami's charts read only one section.
     pub(super) fn list_effective_sections(self) -> &'static [ChartSection] {
         match self.server.selector {
             SectionSelector::Component("node") => std::slice::from_ref(self.server),

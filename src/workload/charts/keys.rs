@@ -11,25 +11,26 @@ use crate::workload::topology::Topology;
 pub(crate) struct KnownChart {
     /// The name that `size --chart` accepts. All versions of a chart have the same id.
     pub(crate) id: &'static str,
-    /// A substring of the URLs in the chart's Chart.yaml, which identifies a copy in the user's repository as
+    /// A substring of the URLs in the chart's Chart.yaml. It identifies a copy of the chart in the user's repository as
     /// third-party.
     pub(super) publisher: Option<&'static str>,
-    /// The usual name and the URL of the chart's Helm repository.
+    /// The conventional local name of the chart's Helm repository, such as `bitnami`, and its URL.
     pub(super) repository: (&'static str, &'static str),
-    /// Space-separated keys that distinguish this chart's values from other charts'. `init` offers only charts that
-    /// have such keys.
+    /// Space-separated Helm keys that distinguish this chart's values file from other charts'. If empty, `plimsoll
+    /// init` does not offer the chart.
     pub(super) distinguishing_keys: &'static str,
-    /// Sets of space-separated keys that no application's values contain. A values file with all keys of a set is for a
-    /// Redis chart.
+    /// Sets of space-separated Helm keys. A values file that has all keys of one set is certainly for a Redis chart,
+    /// not an application.
     pub(super) conclusive_key_sets: &'static [&'static str],
     /// The chart's name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
-    /// The first chart version that has these keys, as major and minor.
+    /// The first chart version, as major and minor, to which this entry's Helm values keys apply.
     pub(super) since: (u32, u32),
     /// Strings that all occur in the spec of the chart's workloads. They distinguish the many charts that are called
     /// `redis`.
     pub(super) spec_substrings: &'static [&'static str],
-    /// The suffix of the name of the chart's own ConfigMap, if the user may replace that ConfigMap with another.
+    /// The suffix of the name of the chart's own ConfigMap; `None` unless the user may replace that ConfigMap with
+    /// another.
     pub(super) config_map: Option<&'static str>,
     /// True if the chart keeps the Redis configuration in a place that Plimsoll can't read.
     pub(crate) hides_config: bool,
@@ -37,10 +38,10 @@ pub(crate) struct KnownChart {
     pub(super) takes_whole_probes: bool,
     /// True if a container is sized by a `resourcesPreset` unless its `resources` are set.
     pub(crate) has_presets: bool,
-    /// True if the chart's probes run Bitnami's scripts, which share timeouts. The liveness script accepts the reply
-    /// MASTERDOWN.
+    /// True if the chart's probes run Bitnami's ping scripts, so that several probes may share one timeout. The
+    /// liveness script accepts the reply MASTERDOWN.
     pub(crate) has_probe_scripts: bool,
-    /// True if the chart's probes allow more than the 5 s that `plimsoll size` would give them.
+    /// True if the chart's default probe timeouts exceed the 5 s that `plimsoll size` would set.
     pub(crate) has_patient_probes: bool,
     /// True if the chart spreads its Pods over nodes by default.
     pub(crate) spreads_pods: bool,
@@ -54,11 +55,12 @@ pub(crate) struct KnownChart {
     pub(super) servers: &'static [ChartSection],
     /// The Helm values keys of the chart's Sentinel containers.
     pub(crate) sentinel: Option<ChartSection>,
-    /// The Helm values that enable a password, if `password_keys.switch` alone is not enough.
+    /// The Helm values that enable a password; `None` if setting `password_keys.switch` to true is enough, or if the
+    /// chart has no such values.
     pub(super) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
-    /// The Helm values key that names a Secret with the Sentinels' configuration, if the servers' password does not
-    /// reach them.
+    /// The Helm values key that names a Secret with the Sentinels' configuration; `None` unless the chart fails to pass
+    /// the servers' password to the Sentinels.
     pub(crate) sentinel_secret: Option<&'static str>,
     /// The Helm values key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
@@ -100,7 +102,8 @@ pub(crate) struct ChartMode {
     pub(crate) replicas: Option<&'static str>,
     /// The Helm values key of a `yes` or `no` with which the image overwrites the directive `appendonly`.
     pub(crate) append_only: Option<&'static str>,
-    /// The Helm values that replace the chart's defaults that fail `plimsoll check`. Null removes an earlier value.
+    /// The Helm values that override those defaults of the chart that fail `plimsoll check`. The value `null` removes a
+    /// key.
     pub(crate) extras: &'static [ValueSetting],
     /// The id of a chart to recommend instead, if this chart has a finding that none of its Helm values can fix.
     pub(crate) better_chart: Option<&'static str>,
@@ -115,8 +118,8 @@ pub(crate) struct PasswordKeys {
     pub(crate) secret: Option<&'static str>,
     /// The key that names the password's entry in the existing Secret.
     pub(crate) secret_key: Option<&'static str>,
-    /// The additional Helm values that a password from a Secret needs. `$SOURCE` stands for the `valueFrom` of a
-    /// variable.
+    /// The additional Helm values that are required to take the password from a Secret. In them, `$SOURCE` stands for
+    /// the `valueFrom` that refers to the Secret.
     pub(crate) extras: &'static [ValueSetting],
 }
 
@@ -130,8 +133,8 @@ pub(crate) struct ChartSection {
     pub(crate) shared_lines: Option<&'static str>,
     /// The chart's default redis.conf lines under `shared_lines`, which are dropped once the user sets that key.
     pub(crate) default_lines: &'static [&'static str],
-    /// The Helm values key of lines that override `directives`. Setting it replaces a default block that the server
-    /// needs.
+    /// The Helm values key of redis.conf lines that override those under `directives`. Setting it replaces default
+    /// lines that the server needs.
     pub(crate) later_lines: Option<&'static str>,
     /// The directives that the chart sets after the user's configuration, so that the user can't change them.
     pub(crate) fixed_directives: &'static [&'static str],
@@ -151,9 +154,9 @@ pub(crate) struct ChartSection {
     pub(crate) grace_period: Option<&'static str>,
     /// The Helm values key of a StatefulSet's `podManagementPolicy`.
     pub(crate) pod_management: Option<&'static str>,
-    /// The Helm values key of the Pod's affinity, unless it is a sibling of the `resources` key.
+    /// The Helm values key of the Pod's affinity; `None` if it is `affinity` next to the `resources` key.
     pub(super) affinity: Option<&'static str>,
-    /// The Helm values key of the Pod's annotations, unless it is a sibling of the `resources` key.
+    /// The Helm values key of the Pod's annotations; `None` if it is `podAnnotations` next to the `resources` key.
     pub(super) pod_annotations: Option<&'static str>,
     /// The Helm values key of a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
@@ -171,8 +174,8 @@ impl ChartSection {
         self.pod_annotations.map_or_else(|| self.key_next_to_resources("podAnnotations"), str::to_owned)
     }
 
-    fn key_next_to_resources(&self, name: &str) -> String {
-        format!("{}{name}", self.resources.strip_suffix("resources").unwrap_or_default())
+    fn key_next_to_resources(&self, sibling_name: &str) -> String {
+        format!("{}{sibling_name}", self.resources.strip_suffix("resources").unwrap_or_default())
     }
 
     /// Returns the default redis.conf lines that the chart drops once the user sets `key`.
@@ -208,18 +211,20 @@ pub(crate) enum ValueSetting {
     To(&'static str, &'static str),
     /// A Helm values key, and a description of the value that the user must supply.
     Chosen(&'static str, &'static str),
-    /// The text that precedes a Helm values key in a message, and the key. The user must supply the value.
+    /// A phrase for a message, such as `, with `, and the Helm values key that follows it. The user must supply the
+    /// value.
     With(&'static str, &'static str),
 }
 
 impl ValueSetting {
-    /// Returns the key and its value, with `$SOURCE` replaced by `value_from`; `None` if the user must supply the
-    /// value.
-    pub(crate) fn to_key_and_json_value(self, value_from: &Value) -> Option<(&'static str, Value)> {
+    /// Returns the Helm key and its value, with the placeholder `$SOURCE` replaced by `secret_value_from`; `None` if
+    /// the user must supply the value.
+    pub(crate) fn to_key_and_json_value(self, secret_value_from: &Value) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
         Some((
             key,
-            serde_json::from_str(&text.replace("$SOURCE", &value_from.to_string())).unwrap_or_else(|_| text.into()),
+            serde_json::from_str(&text.replace("$SOURCE", &secret_value_from.to_string()))
+                .unwrap_or_else(|_| text.into()),
         ))
     }
 }
@@ -227,12 +232,12 @@ impl ValueSetting {
 /// A change to a release's Helm values. Each key is a dotted path from the root of the values.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ValueEdit {
-    /// Sets a value. A map is merged into the existing map.
+    /// Sets the Helm value at `key`. A map is merged into the existing map.
     Set {
         key: String,
         value: Value,
     },
-    /// Sets a quantity, unless the existing quantity is larger.
+    /// Sets the Helm value at `key` to the quantity `size`, unless the existing quantity is larger.
     AtLeast {
         key: String,
         size: String,

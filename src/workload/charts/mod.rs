@@ -40,21 +40,21 @@ impl ChartRelease {
         Self::find_in_known_charts(object, server_container, Some(alias))
     }
 
-    fn find_in_known_charts(object: &Value, server: &str, alias: Option<&str>) -> Option<Self> {
+    fn find_in_known_charts(object: &Value, server_container: &str, subchart_alias: Option<&str>) -> Option<Self> {
         let chart_label = get_label(object, "helm.sh/chart").or_else(|| get_label(object, "chart"))?;
         let spec = object.get("spec")?;
         for chart in CHARTS {
             let product = chart.name.split('-').next().unwrap_or_default();
-            if alias.is_some() && (chart.spec_substrings.is_empty() || !json::mentions(spec, product)) {
+            if subchart_alias.is_some() && (chart.spec_substrings.is_empty() || !json::mentions(spec, product)) {
                 continue;
             }
-            let is_in_range = parse_chart_version_from_label(chart_label, alias.unwrap_or(chart.name))
+            let is_in_range = parse_chart_version_from_label(chart_label, subchart_alias.unwrap_or(chart.name))
                 .is_some_and(|version| version >= chart.since);
             if !is_in_range || !chart.spec_substrings.iter().all(|substring| json::mentions(spec, substring)) {
                 continue;
             }
             if let Some(server) =
-                chart.servers.iter().find(|section| matches_workload(section.selector, object, server))
+                chart.servers.iter().find(|section| matches_workload(section.selector, object, server_container))
             {
                 return Some(Self { chart, server });
             }
@@ -67,8 +67,8 @@ impl ChartRelease {
         if is_sentinel { self.chart.sentinel.as_ref() } else { Some(self.server) }
     }
 
-    /// Returns false if the user replaced the chart's ConfigMap with this one, so that the chart's keys for directives
-    /// have no effect.
+    /// Returns true if a ConfigMap is the chart's own. False means that the user supplied a replacement, so that the
+    /// chart's keys for directives have no effect.
     pub(crate) fn is_config_map_rendered_by_chart(self, workload_name: &str, config_map_name: &str) -> bool {
         let Some(ending) = self.chart.config_map else { return true };
         config_map_name.strip_suffix(ending).is_some_and(|release| workload_name.starts_with(release))

@@ -17,8 +17,8 @@ const PRESETS: [(&str, [&str; 4]); 7] = [
     ("2xlarge", ["1", "6", "12Gi", "3Gi"]),
 ];
 
-/// Returns the name of the preset that equals a container's resources. The memory request is ignored if Plimsoll owns
-/// it.
+/// Returns the name of Bitnami's `resourcesPreset` that equals a container's resources; `None` if none does. The memory
+/// request is not compared if Plimsoll owns it.
 pub(crate) fn find_matching_resources_preset(resources: &Value, is_memory_request_owned: bool) -> Option<&'static str> {
     let compared = FIELDS.len() - usize::from(is_memory_request_owned);
     for (name, amounts) in PRESETS {

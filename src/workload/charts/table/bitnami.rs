@@ -31,8 +31,8 @@ macro_rules! bitnami {
     };
 }
 
-/// Builds the mode for replication. The replicas' default livenessProbe fails while the master is down, so `$script`
-/// replaces it.
+/// Builds the `ChartMode` for a master with replicas. The replicas' default livenessProbe fails while the master is
+/// down, so it is replaced with one that runs `$script`.
 macro_rules! replication {
     ($script:literal) => {
         ChartMode {

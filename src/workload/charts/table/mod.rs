@@ -38,7 +38,7 @@ pub(super) const CHARTS: &[KnownChart] = &[
     invented::TIDEPOOL,
 ];
 
-/// The publishers whose charts `init` offers first, in this order.
+/// The publishers whose Helm charts `plimsoll init` offers first, in this order.
 pub(super) const USUAL_PUBLISHERS: [&str; 4] = ["bitnami", "cloudpirates", "valkey-io", "groundhog2k"];
 
 const CHART: KnownChart = KnownChart {
