@@ -8,7 +8,8 @@ use crate::workload::fact::{Fact, Setting};
 use crate::workload::unknown_fact::{FactName, UnknownFact};
 
 impl Config {
-    /// Overrides a directive with a value from another source; `None` makes it unset. An invalid maxmemory is ignored.
+    /// Overrides a directive with a value that does not come from the loaded configuration; `None` makes it unset. An
+    /// invalid maxmemory is ignored.
     pub(crate) fn override_directive(&mut self, name: &str, value: Option<&str>, origin: &Place) {
         let text = value.map(|value| Setting { value: value.to_owned(), origin: origin.clone() });
         match name {
@@ -24,16 +25,17 @@ impl Config {
         self.directives.overrides.push((name.to_owned(), text.into()));
     }
 
-    /// Copies maxmemory and its policy from `other` if they are unknown here. Returns true if maxmemory was unknown.
-    pub(crate) fn copy_unknown_maxmemory_settings_from(&mut self, other: &Self) -> bool {
+    /// Copies maxmemory and maxmemory-policy from `source`, each only if it is unknown in `self`. Returns true if
+    /// maxmemory was unknown.
+    pub(crate) fn copy_unknown_maxmemory_settings_from(&mut self, source: &Self) -> bool {
         const POLICY: &str = "maxmemory-policy";
         if self.maxmemory_policy.is_unknown() {
-            self.maxmemory_policy = other.maxmemory_policy.clone();
-            self.directives.overrides.push((POLICY.to_owned(), other.directive(POLICY)));
+            self.maxmemory_policy = source.maxmemory_policy.clone();
+            self.directives.overrides.push((POLICY.to_owned(), source.directive(POLICY)));
         }
         let was_unknown = self.maxmemory.is_unknown();
         if was_unknown {
-            self.maxmemory = other.maxmemory.clone();
+            self.maxmemory = source.maxmemory.clone();
         }
         was_unknown
     }
@@ -50,7 +52,8 @@ impl Config {
         self.assumed.clear();
     }
 
-    /// Makes an assumed fact unknown again, as well as all directives that have no field of their own in `Config`.
+    /// Makes the fact named by `unknown` unknown, along with the replica buffer limit and every directive that is
+    /// looked up by name.
     pub(crate) fn make_assumed_fact_unknown(&mut self, unknown: &UnknownFact) {
         let needs = unknown.needs.clone();
         match unknown.fact {

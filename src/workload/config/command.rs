@@ -10,10 +10,10 @@ use crate::workload::start::way::FilesAtStart;
 /// The arguments of a server or Sentinel, without the program name.
 pub(crate) struct ServerArguments {
     pub(crate) words: Vec<String>,
-    /// The position of the arguments in the manifest's `command` and `args`. Arguments from a variable come after
-    /// those.
+    /// The position of the server's arguments in the manifest's `command` and `args`; `None` if a script builds them.
+    /// Arguments from an environment variable follow those of the manifest.
     pub(crate) manifest_position: Option<ArgvPosition>,
-    /// The missing input, if more arguments may follow that are not known.
+    /// The missing input, if unknown arguments may follow `words`; `None` if the command line is complete.
     pub(crate) unknown_rest: Option<Needs>,
     /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_config_generated: bool,
@@ -74,6 +74,6 @@ impl ServerArguments {
 }
 
 /// Returns the position of a command line in the manifest, advanced by `word_count` arguments.
-fn advance_manifest_position(written: Option<ArgvPosition>, word_count: usize) -> Option<ArgvPosition> {
-    written.map(|written| ArgvPosition { skipped: written.skipped + word_count, ..written })
+fn advance_manifest_position(position: Option<ArgvPosition>, word_count: usize) -> Option<ArgvPosition> {
+    position.map(|position| ArgvPosition { skipped: position.skipped + word_count, ..position })
 }

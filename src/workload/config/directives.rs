@@ -17,7 +17,8 @@ pub(crate) struct EffectiveDirectives {
     pub(crate) missing_input: Option<Needs>,
     /// True if a start script builds the server's command line.
     pub(crate) is_scripted: bool,
-    /// Directive values from other sources, by name. They override the loaded configuration.
+    /// The values, by directive name, that override the loaded configuration, such as those recorded at a rollout or
+    /// found by a text search.
     pub(crate) overrides: Vec<(String, Fact<Setting<String>>)>,
 }
 
@@ -95,8 +96,8 @@ impl ExecutionPathConfig {
             return hidden;
         }
         let is_refused = self.loaded.problems.iter().any(|problem| is_error_in_directive(problem, name));
-        // Formatting a value is slow, so skip alphanumeric values, which contain no placeholder. `dir` is always
-        // formatted, since it also depends on the working directory.
+        // Formatting a directive's value is slow, so skip alphanumeric values, which contain no placeholder such as
+        // `${X}`. `dir` is always formatted, since it also depends on the working directory.
         let mut words = self.loaded.all(redis::strip_client_class(name)).flat_map(|line| &line.words);
         let may_have_placeholder =
             name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));

@@ -18,9 +18,10 @@ use crate::workload::start::way::{FilesAtStart, StartCommand};
 pub(crate) struct ExecutionPathConfig {
     pub(crate) loaded: Arc<Loaded>,
     pub(crate) places: Arc<ConfigPlaces>,
-    /// The missing input that makes the whole configuration unknown.
+    /// The missing input that makes the server's whole configuration unknown; `None` if at most single files are
+    /// unreadable.
     pub(crate) missing_input: Option<Needs>,
-    /// The missing input for the first configuration file that could not be read.
+    /// The missing input for the first configuration file that could not be read; `None` if all were read.
     first_unreadable_file: Option<Needs>,
     /// The behaviour of the start script after it has started the server.
     pub(crate) after: AfterServerStart,
@@ -31,8 +32,8 @@ pub(crate) struct ExecutionPathConfig {
     /// True if the server parses an appended option as a new directive, at least in the newest version that the image
     /// may contain.
     pub(crate) accepts_appended_options: bool,
-    /// True if the configuration has a line that only a release newer than Plimsoll's directive tables may accept.
-    needs_newer_release: bool,
+    /// True if the configuration has a line that only a Redis version newer than those that Plimsoll knows may accept.
+    has_line_for_newer_redis: bool,
     /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
     is_from_known_publisher: bool,
     /// The directory of the first `dir` directive that the server rejects, and the line that sets it.
@@ -85,7 +86,7 @@ impl ExecutionPathConfig {
             is_config_generated: is_made,
             starts_with_image_arguments: is_of_image,
             accepts_appended_options: takes_options,
-            needs_newer_release,
+            has_line_for_newer_redis: needs_newer_release,
             is_from_known_publisher: !server.may_bake_configuration(),
             missing_directory,
         }
@@ -101,14 +102,16 @@ impl ExecutionPathConfig {
         self.after == AfterServerStart::ExitsWithServer
     }
 
-    /// Returns true if the container exits on this path, unless its Redis release is newer than Plimsoll's directive
-    /// tables.
+    /// Returns true if the container exits at startup on this execution path, unless its Redis version is newer than
+    /// those that Plimsoll knows.
     pub(crate) fn needs_newer_release(&self) -> bool {
-        self.needs_newer_release && self.after != AfterServerStart::ContinuesAfterExit && self.missing_input.is_none()
+        self.has_line_for_newer_redis
+            && self.after != AfterServerStart::ContinuesAfterExit
+            && self.missing_input.is_none()
     }
 
-    /// Returns true if the container exits on this path because of the unknown directive `name`, unless its release
-    /// does support the directive.
+    /// Returns true if the container exits at startup on this execution path because of the directive `name`, which
+    /// Plimsoll does not recognise, unless its Redis version does.
     pub(crate) fn exits_on_unknown_directive(&self, name: &str) -> bool {
         let mut problems = self.loaded.problems.iter();
         let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);

@@ -45,30 +45,33 @@ pub struct Config {
     pub(crate) image_command: Option<&'static [&'static str]>,
     /// The loaded directives, in which [`Config::directive`] looks up values.
     pub(crate) directives: EffectiveDirectives,
-    /// The facts of the server's container that depend on assumptions.
+    /// The facts of the server's container that are not proved, each with the assumptions that it depends on.
     pub(crate) assumed: Vec<AssumedFact>,
-    /// The place where an option can be appended to the command line, and so override every file; `None` if there is no
-    /// such place.
+    /// The part of the manifest in which an option can be appended to the server's command line, and so override every
+    /// file; `None` if there is none.
     pub(crate) final_option_place: Option<FinalOptionPlace>,
-    /// The assumptions under which an added directive takes effect without side effects.
+    /// The assumptions under which a directive that Plimsoll adds takes effect without side effects; empty if that is
+    /// proved.
     pub(crate) delivery_assumptions: Vec<ModelAssumption>,
-    /// The container's own CPU limit in millicores, which limits the speed of RDB snapshots.
+    /// The container's CPU limit in millicores, which limits the speed of RDB snapshots; `None` if it declares none.
     pub(crate) cpu_limit: Option<u64>,
     /// True if another workload contains replicas of this server. Only a scene that includes the other workloads sets
     /// this field.
     pub(crate) has_replicas_elsewhere: bool,
-    /// True if interpreting the start script fits the work budget only because of the interpreter's shortcuts.
+    /// True if simulating the start script fits the work budget only because of the shell interpreter's optimisations.
     pub(crate) fits_budget_only_with_shortcuts: bool,
-    /// The container as rulesets before 0.7 read it, if the Pod has a projected volume with a Secret.
+    /// The configuration as rulesets before 0.7 read it, for which a Secret makes its whole projected volume unknown;
+    /// `None` if the Pod projects no Secret.
     pub(crate) secret_hidden_reading: Option<Arc<SecretHiddenReading>>,
 }
 
 /// A container as read if a Secret made all other files of its projected volume unknown, as in rulesets before 0.7.
 #[derive(Debug)]
 pub(crate) struct SecretHiddenReading {
-    /// The configuration in that reading; `None` if the container is then not known to run Redis.
+    /// The configuration when the files of a projected volume with a Secret are unknown; `None` if the container is
+    /// then not known to run Redis.
     pub(super) config: Option<Config>,
-    /// The facts of the workload that are unknown only if Secrets hide their projected volumes.
+    /// The facts of the workload that become unknown if a Secret makes all files of its projected volume unknown.
     pub(super) unknown: Vec<UnknownFact>,
 }
 
@@ -83,7 +86,7 @@ pub(crate) enum FinalOptionPlace {
 }
 
 impl Config {
-    /// Returns true if the server can start only on a Redis release newer than Plimsoll's directive tables.
+    /// Returns true if the server can start only on a Redis version newer than those that Plimsoll knows.
     pub(crate) fn needs_release_newer_than_known(&self) -> bool {
         let path_configs = &self.directives.path_configs;
         !path_configs.is_empty() && path_configs.iter().all(load::ExecutionPathConfig::needs_newer_release)

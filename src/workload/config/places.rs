@@ -24,14 +24,15 @@ pub(crate) struct ConfigPlaces {
     args_words: usize,
     /// The place to report for arguments that are in neither `command` nor `args`.
     fallback_place: Place,
-    /// The place of the start script.
+    /// The place of the container's start script in a Kubernetes object; `None` if no such script is known.
     script: Option<Place>,
 }
 
 #[derive(Debug)]
 struct SourceFilePlace {
     place: Place,
-    /// The number of lines of the file in its object. Any later line was appended by the start script.
+    /// The number of lines that the configuration file has in its ConfigMap or other source. Any later line was
+    /// appended by the start script.
     lines: u32,
 }
 
@@ -83,7 +84,7 @@ impl ConfigPlaces {
         match origin {
             Origin::File { path, line } => match self.files.get(&**path) {
                 Some(file) => Place { line: (*line <= file.lines).then_some(*line), ..file.place.clone() },
-                // The file comes from no object, so a script writes it.
+                // The configuration file is not mounted from a Kubernetes object, so a script must have written it.
                 None => self.script.clone().unwrap_or_else(|| self.container_place.clone()),
             },
             Origin::Stdin { .. } => self.container_place.clone(),

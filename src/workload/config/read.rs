@@ -16,7 +16,7 @@ use crate::workload::resources::read_cpu_limit_millicores;
 use crate::workload::start::Startup;
 use crate::workload::start::way::StartCommand;
 
-/// The effective configuration of a server, with the per-path details that later steps need.
+/// The effective configuration of a server, together with the configuration of each execution path of its startup.
 pub(crate) struct ConfigReading {
     pub(crate) config: Config,
     /// The configuration that the server loads on each execution path. The list is never empty.
@@ -46,7 +46,7 @@ impl ConfigReading {
     }
 }
 
-/// Reads the configuration of one container.
+/// Reads the configuration that a server or Sentinel container loads at startup.
 pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ConfigReading {
     let process = &start.process;
     let unfollowed = [StartCommand::default()];
