@@ -9,9 +9,10 @@ const LONGER_NAMES: [&str; 4] = ["policy", "samples", "clients", "eviction"];
 /// One occurrence of a directive's name in a text, classified by the value that follows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DirectiveMention<'a> {
-    /// The directive is set to 0, which means no limit.
+    /// The directive's name is followed by the value 0, which for maxmemory means no limit.
     Zero,
-    /// The directive is a command-line option with this literal value, and no later variable can repeat the option.
+    /// The directive is a command-line option with this literal value, and no shell variable follows that could
+    /// override it.
     LastOption(&'a str),
     Other,
 }
@@ -51,7 +52,8 @@ pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec
     mentions
 }
 
-/// Returns the literal value at the start of the text that follows a directive's name.
+/// Returns the literal value at the start of the text that follows a directive's name; `None` if there is none, or if
+/// it continues with a variable or another special character.
 fn read_literal_value(text_after_name: &str) -> Option<&str> {
     const MAX_BYTES: usize = 32;
     let value = text_after_name.strip_prefix([' ', '\t'])?.trim_start_matches([' ', '\t', '"', '\'']);

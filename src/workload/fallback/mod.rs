@@ -1,6 +1,6 @@
 //! The fallback for start scripts that the interpreter can't follow: a search through every text that the Pod can read.
 //!
-//! A directive is assumed unset if no text names it. If only the server's final options name it, it has their value.
+//! A directive is assumed unset if no text names it. If only the server's command line names it, it has that value.
 //! Both conclusions require that the texts contain all configuration (`sight.rs`), and that an option can be appended
 //! to the command line.
 
@@ -65,7 +65,8 @@ fn should_search_texts_for_maxmemory(container: &Container) -> bool {
     config.maxmemory.is_unknown() || config.maxmemory_policy.is_unknown()
 }
 
-/// Returns true if a placeholder is at a position where an option could be, so that it may expand to any option.
+/// Returns true if a placeholder such as `${X}` in a command line does not follow an option's name, so that it may
+/// expand to any option.
 fn has_placeholder_in_option_position(command_line: &str) -> bool {
     let mut before = "";
     for word in command_line.split_whitespace() {
@@ -101,7 +102,7 @@ fn read_final_option_texts(container: &Value, option_place: &FinalOptionPlace) -
 fn apply_search_results_to_server(
     server: &mut Container,
     option_place: FinalOptionPlace,
-    final_options: &[String],
+    command_line_texts: &[String],
     pod_texts: &[String],
     origin: &Place,
 ) {
@@ -112,7 +113,7 @@ fn apply_search_results_to_server(
         if unknown.iter().all(|unknown| unknown.fact != fact) {
             continue;
         }
-        let value = match search_texts_for_directive(name, final_options, pod_texts) {
+        let value = match search_texts_for_directive(name, command_line_texts, pod_texts) {
             SearchResult::Unset => None,
             SearchResult::SetByFinalOption(value) => Some(value),
             SearchResult::Inconclusive => break,
@@ -134,18 +135,18 @@ fn apply_search_results_to_server(
     }
 }
 
-/// The result of a search for a directive.
+/// The result of searching a Pod's scripts, arguments and ConfigMaps for the name of a directive.
 enum SearchResult<'a> {
     Unset,
-    /// The server's final options set this value, and no other text sets the directive.
+    /// The server's command line sets the directive to this value, and no script or ConfigMap of the Pod sets it too.
     SetByFinalOption(&'a str),
-    /// A text names the directive, but only the interpreter could determine the effect.
+    /// A script or file names the directive, but a text search can't determine its value.
     Inconclusive,
 }
 
 fn search_texts_for_directive<'a>(
     directive: &str,
-    final_options: &'a [String],
+    command_line_texts: &'a [String],
     pod_texts: &[String],
 ) -> SearchResult<'a> {
     let mentions = pod_texts.iter().flat_map(|text| find_directive_mentions(directive, text));
@@ -154,7 +155,7 @@ fn search_texts_for_directive<'a>(
         return SearchResult::Unset;
     }
     let mut values = Vec::new();
-    for text in final_options {
+    for text in command_line_texts {
         match find_directive_mentions(directive, text).pop() {
             Some(DirectiveMention::LastOption(value)) => values.push(value),
             _ => return SearchResult::Inconclusive,

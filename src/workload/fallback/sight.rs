@@ -21,19 +21,19 @@ const STATE_FILES: [&str; 2] = ["sentinel.conf", "nodes.conf"];
 /// The cost of comparing two names, in units of the work budget.
 const WORK_OF_NAME: usize = 64;
 
-/// Returns true if `pod_texts` contain all configuration of a server. `final_options` are the texts that end its
-/// command line.
+/// Returns true if a server can get configuration only from `pod_texts`, and not from a Secret, its image, a volume or
+/// a download. `command_line_texts` are the texts that make up its command line.
 pub(super) fn is_all_config_in_pod_texts(
     pod: &PodContext,
     server: &Value,
-    final_options: &[String],
+    command_line_texts: &[String],
     pod_texts: &[String],
     meter: &Meter,
 ) -> bool {
     if pod.has_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
         return false;
     }
-    let argument_files: Vec<&str> = final_options
+    let argument_files: Vec<&str> = command_line_texts
         .iter()
         .flat_map(|text| split_into_words_and_paths(text))
         .filter(|word| looks_like_config_file_path(word))
@@ -52,8 +52,9 @@ pub(super) fn is_all_config_in_pod_texts(
     }
     // If only the command line names a configuration file, no visible script or ConfigMap creates it, so its content is
     // unknown.
-    let is_named_elsewhere =
-        |file: &&str| files.iter().filter(|other| base_name(other) == base_name(file)).count() > final_options.len();
+    let is_named_elsewhere = |file: &&str| {
+        files.iter().filter(|other| base_name(other) == base_name(file)).count() > command_line_texts.len()
+    };
     if !argument_files.iter().all(is_named_elsewhere) {
         return false;
     }

@@ -11,7 +11,8 @@ use crate::workload::start::pod::PodContext;
 
 /// The maximum number of ConfigMaps that one text search looks up.
 const MAX_CONFIG_MAPS: usize = 12;
-/// The fixed cost of each text in units of the work budget, in addition to the cost of its bytes.
+/// The work charged to the budget for each string collected from a Pod or ConfigMap, in addition to the cost of its
+/// bytes.
 const WORK_OF_TEXT: usize = 200;
 
 /// Collects the strings of a Pod's spec, annotations and ConfigMaps; `None` if a ConfigMap is unreadable or the texts
@@ -30,7 +31,7 @@ pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) 
     if config_maps.len() > MAX_CONFIG_MAPS || meter.is_spent() {
         return None;
     }
-    // Request every ConfigMap even after one is missing, so that one round of look-ups is enough.
+    // Look up every ConfigMap even after one is missing, so that the door can fetch them all at once.
     let mut is_complete = true;
     for (name, is_optional) in config_maps {
         is_complete &= match pod.look_up_config_map(name) {
