@@ -24,8 +24,8 @@ use crate::workload::topology::Topology;
 /// The flavour of Bitnami's `redis`, `valkey` and `keydb` charts and images.
 pub(crate) struct Bitnami;
 
-/// The flags variable of Bitnami's Redis image. `run.sh` reads only its first line, and appends the script's own
-/// arguments after it.
+/// The environment variable with extra server options in Bitnami's Redis image. `run.sh` reads only its first line, and
+/// appends the script's own arguments after it.
 pub(super) const REDIS_FLAGS: FlagsVariable = FlagsVariable {
     name: "REDIS_EXTRA_FLAGS",
     file_variable: Some("REDIS_EXTRA_FLAGS_FILE"),
@@ -33,11 +33,11 @@ pub(super) const REDIS_FLAGS: FlagsVariable = FlagsVariable {
     follows_manifest_args: false,
 };
 
-/// The flags variable of Bitnami's Valkey images, which works like `REDIS_FLAGS`.
+/// The environment variable with extra server options in Bitnami's Valkey images.
 pub(super) const VALKEY_FLAGS: FlagsVariable =
     FlagsVariable { name: "VALKEY_EXTRA_FLAGS", file_variable: Some("VALKEY_EXTRA_FLAGS_FILE"), ..REDIS_FLAGS };
 
-/// The flags variable of Bitnami's `KeyDB` image, which works like `REDIS_FLAGS`.
+/// The environment variable with extra server options in Bitnami's `KeyDB` image.
 const KEYDB_FLAGS: FlagsVariable =
     FlagsVariable { name: "KEYDB_EXTRA_FLAGS", file_variable: Some("KEYDB_EXTRA_FLAGS_FILE"), ..REDIS_FLAGS };
 
@@ -170,8 +170,8 @@ impl FlavourFacts for Bitnami {
         bitnami_start::find_default_data_directory(start, image_name(text_at(start.container, "/image")))
     }
 
-    /// Returns `None` if `REDIS_SENTINEL_HOST` is set, since the start script then gets the master's address from a
-    /// Sentinel.
+    /// Returns the master's host for a Bitnami replica; `None` if `REDIS_SENTINEL_HOST` is set, since the start script
+    /// then gets the address from a Sentinel.
     fn find_master_host_in_env(&self, start: &Startup) -> Option<String> {
         let read = |name: &str| {
             ["REDIS", "VALKEY"]

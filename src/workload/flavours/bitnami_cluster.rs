@@ -67,7 +67,8 @@ impl FlavourFacts for BitnamiCluster {
     }
 }
 
-/// Returns the image's flags variable, and true if this version of the image is known to read it.
+/// Returns the cluster image's variable for extra server options, and true if this version of the image is known to
+/// read it; `None` for another image, or if its entrypoint is bypassed.
 fn find_flags_variable_and_if_supported(
     container: &Value,
     process: &ContainerProcess,

@@ -50,10 +50,12 @@ pub(super) fn find_effect_of_command(
     }
 }
 
-fn find_effect_of_script(path: &str) -> Option<KnownCommand> {
-    match base_name(path) {
+fn find_effect_of_script(path_in_scripts_folder: &str) -> Option<KnownCommand> {
+    match base_name(path_in_scripts_folder) {
         // Sourcing a `lib*` script only defines functions.
-        library if !path.contains('/') && library.starts_with("lib") => Some(KnownCommand::HasNoEffect),
+        library if !path_in_scripts_folder.contains('/') && library.starts_with("lib") => {
+            Some(KnownCommand::HasNoEffect)
+        }
         "entrypoint.sh" => Some(KnownCommand::RunsArguments(1)),
         "run.sh" => Some(KnownCommand::StartsServer),
         _ => None,

@@ -19,7 +19,8 @@ use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 /// The script that a Bitnami image runs by default. The script's folder names the product that it starts.
 const START_SCRIPT: &str = "/run.sh";
 
-/// The paths from which the entrypoint copies a mounted file unchanged. The configuration variables are then ignored.
+/// The paths from which Bitnami's entrypoint copies a mounted configuration file unchanged. It then ignores variables
+/// such as `REDIS_AOF_ENABLED`.
 const COPIED_FILES: [&str; 3] = [
     "/opt/bitnami/redis/mounted-etc/redis.conf",
     "/opt/bitnami/valkey/mounted-etc/valkey.conf",
@@ -96,7 +97,8 @@ pub(super) fn find_default_data_directory(start: &Startup, product: &str) -> Opt
 }
 
 /// Returns the configuration that Bitnami's start script gives a server or Sentinel, as command-line arguments: the
-/// file, followed by the directives that the script writes into it.
+/// file, followed by the directives that the script writes into it. `None` if the container does not run a Bitnami
+/// image.
 pub(super) fn list_arguments_from_start_script(
     start: &Startup,
     files: &FilesAtStart,
@@ -166,7 +168,7 @@ impl<'v> ProductVariables<'v> {
             add("--save", &format_with_placeholders(&policy));
             return words;
         };
-        // The policy lists save points as `seconds#changes`, such as `900#1 60#1000`.
+        // `REDIS_RDB_POLICY` lists save points as `seconds#changes`, such as `900#1 60#1000`.
         for point in policy.split_whitespace() {
             words.push("--save".to_owned());
             words.extend(point.split('#').map(str::to_owned));

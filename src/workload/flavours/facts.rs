@@ -42,7 +42,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the description of the missing input for an image whose start script is replaced by `args`.
+    /// Returns the text of the missing input to report if `args` in the manifest would replace this image's start
+    /// script; `None` if they would not.
     fn missing_input_if_args_replace_start_script(&self, _image: &str) -> Option<&'static str> {
         None
     }
@@ -63,12 +64,14 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the image's default command, if `args` replace it and so have to repeat it.
+    /// Returns the image's default command, if `args` in the manifest replace it and so have to repeat it; otherwise
+    /// `None`.
     fn find_image_default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
         None
     }
 
-    /// Returns the lines that rules need from a configuration file that is built into the image.
+    /// Returns the directives that rules need from the configuration file built into the image at `path`; `None` if no
+    /// such file is known.
     fn find_directives_of_image_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
@@ -83,8 +86,8 @@ pub(crate) trait FlavourFacts: Sync {
         false
     }
 
-    /// Returns the name of a flags variable that only some versions or builds of the image read, if this image may
-    /// ignore it.
+    /// Returns the name of the environment variable for extra server options, if this version or build of the image may
+    /// ignore it; otherwise `None`.
     fn find_possibly_ignored_flags_variable(&self, _start: &Startup) -> Option<&'static str> {
         None
     }
@@ -140,7 +143,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
+    /// Returns the user id that the entrypoint switches to, if it does not first make that user the owner of a new
+    /// volume; otherwise `None`.
     fn find_uid_used_without_volume_chown(&self, _start: &Startup) -> Option<i64> {
         None
     }

@@ -162,7 +162,8 @@ pub(crate) fn find_flags_variable(container: &Value, process: &ContainerProcess)
     FLAVOURS.iter().find_map(|flavour| flavour.find_flags_variable(container, process))
 }
 
-/// Returns the name of a flags variable that this version or build of the image may ignore.
+/// Returns the name of the environment variable for extra server options, if this version or build of the image may
+/// ignore it; otherwise `None`.
 pub(crate) fn find_possibly_ignored_flags_variable(start: &Startup) -> Option<&'static str> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_possibly_ignored_flags_variable(start))
 }
@@ -257,13 +258,14 @@ pub(crate) fn find_master_host_in_env(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_master_host_in_env(start))
 }
 
-/// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
+/// Returns the user id that the entrypoint switches to, if it does not first make that user the owner of a new volume;
+/// otherwise `None`.
 pub(crate) fn find_uid_used_without_volume_chown(start: &Startup) -> Option<i64> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_uid_used_without_volume_chown(start))
 }
 
-/// Returns the topology that the image and the environment variables indicate. If flavours disagree,
-/// precedence decides.
+/// Returns the topology that the image and the environment variables indicate; `None` if they indicate none. If
+/// flavours disagree, the topology with the highest precedence wins.
 pub(crate) fn infer_topology_from_image_and_env(start: &Startup) -> Option<Topology> {
     Topology::pick_highest_precedence(
         FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)),

@@ -76,7 +76,8 @@ impl FlavourFacts for Official {
         matches!(image_name(image), "redis" | "valkey" | "valkey-bundle").then_some(Role::Server)
     }
 
-    /// Only Valkey's entrypoint reads a flags variable, and a `command` in the manifest bypasses the entrypoint.
+    /// Returns `VALKEY_EXTRA_FLAGS` for an official Valkey image that reads it, unless a `command` or script bypasses
+    /// the entrypoint. The official Redis image has no such variable.
     fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
         let image = text_at(container, "/image");
         (image_reads_valkey_extra_flags(image) && !process.is_scripted && runs_image_entrypoint(container))

@@ -30,8 +30,8 @@ pub(super) fn list_arguments_from_start_script(start: &Startup, files: &FilesAtS
     words
 }
 
-/// Returns the options that the wrapper script adds, which override the file. If `WRAPPER_DIRECTORY` is not writable,
-/// `dir` is the working directory.
+/// Returns the `--dir` option that Redis Stack's wrapper script adds, which overrides the configuration file. Its value
+/// is unknown unless `WRAPPER_DIRECTORY` is known to be writable.
 pub(super) fn list_arguments_from_wrapper_script(start: &Startup) -> Vec<String> {
     let is_writable = start.can_write_to_path(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
     let directory = if is_writable { WRAPPER_DIRECTORY } else { "${unknown}" };

@@ -9,7 +9,8 @@ use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FlagsVariable {
     pub(crate) name: &'static str,
-    /// The name of a second variable, which may name a file whose content replaces this variable's value.
+    /// The name of a second variable, such as `REDIS_EXTRA_FLAGS_FILE`, that may name a file with the options instead;
+    /// `None` if the image has none.
     pub(crate) file_variable: Option<&'static str>,
     /// True if the entrypoint reads only the first line of the value.
     pub(crate) reads_first_line_only: bool,
@@ -23,7 +24,8 @@ impl FlagsVariable {
         Self { name, file_variable: None, reads_first_line_only: false, follows_manifest_args: true }
     }
 
-    /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest.
+    /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest, which is
+    /// `None` if all are known.
     pub(crate) fn read_known_arguments(&self, start: &Startup, files: &FilesAtStart) -> (Vec<String>, Option<Needs>) {
         let value = read_variable_within_budget(start, files, self.name, self.file_variable).unwrap_or_default();
         split_into_known_words(&value, self.reads_first_line_only)
