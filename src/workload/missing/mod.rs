@@ -75,7 +75,8 @@ pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory:
     missing
 }
 
-/// Returns the first file that a container lacks. `model` is `None` for an init container.
+/// Returns the first program, file or folder that a container provably lacks; `None` if there is none. `model` is
+/// `None` for an init container.
 fn find_missing_file_in_container(startup: &Startup, model: Option<&Container>) -> Option<MissingFile> {
     if let Some(program) = find_missing_program_in_entrypoint(startup) {
         return Some(MissingFile::from_missing_program(startup, NeededBy::Command, program));
@@ -120,7 +121,8 @@ fn find_missing_file_for_start_command(
     start_command: &StartCommand,
     role: Role,
 ) -> Option<MissingFile> {
-    // Another image's entrypoint may change the command line.
+    // An image's own script, or the entrypoint of an unofficial image, may change the command line, so nothing can be
+    // proved.
     if start_command.uses_image_script
         || !(startup.process.has_command || is_official_server_image(text_at(startup.container, "/image")))
     {
@@ -147,7 +149,7 @@ fn find_missing_file_for_start_command(
         let path = path.split_once(char::is_whitespace).map_or(path.clone(), |(first, _)| format!("{first} …"));
         return Some(MissingFile { container, needed_by: NeededBy::Configuration, path, absence, at });
     }
-    // A line that was not read may override the others.
+    // An unreadable part of the configuration may override the paths in the readable part.
     if config.find_missing_input().is_some() {
         return None;
     }

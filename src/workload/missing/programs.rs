@@ -20,7 +20,8 @@ pub(super) struct MissingProgram {
     pub(super) absence: AbsenceReason,
 }
 
-/// Returns the program that a container's own `command` or `args` lacks, before any of its scripts has run.
+/// Returns the program or script that a container's `command` or `args` runs but that provably can't run; `None` if
+/// there is none.
 pub(super) fn find_missing_program_in_entrypoint(startup: &Startup) -> Option<MissingProgram> {
     let command = [strings_at(startup.container, "/command"), strings_at(startup.container, "/args")].concat();
     let first = command.first()?;
@@ -34,7 +35,8 @@ pub(super) fn find_missing_program_in_entrypoint(startup: &Startup) -> Option<Mi
     find_missing_program_in_command(startup, &[], &command)
 }
 
-/// Returns the program or file that `command` lacks when it runs after the scripts of `start_commands`.
+/// Returns the program or file that `command` needs but that is provably missing after the container's start scripts
+/// have run; `None` if there is none.
 pub(super) fn find_missing_program_in_command(
     startup: &Startup,
     start_commands: &[StartCommand],
@@ -64,8 +66,8 @@ pub(super) fn find_missing_program_in_command(
     }
 }
 
-/// Returns the first two words of a script that is a single command, optionally piped into a search for `PONG`. Stops
-/// at the first word that a shell would expand or unquote.
+/// Returns the first two words of a script that is a single command, optionally piped into a search for `PONG`; empty
+/// for any other script. Stops at the first word that a shell would expand or unquote.
 fn parse_single_command_script(script: &str) -> Vec<String> {
     let script = script.trim();
     let is_piped = script.contains('|') && !script.trim_end_matches(['"', '\'']).ends_with("PONG");
@@ -108,8 +110,8 @@ pub(super) fn prove_program_cannot_run(
     prove_file_missing(startup, start_commands, &name)
 }
 
-/// Returns true if the volume of a file sets any mode. YAML 1.1 and 1.2 read `0755` differently, so the value of a mode
-/// proves nothing.
+/// Returns true if the volume of a file may set a mode other than the default 0644. YAML 1.1 and 1.2 read `0755`
+/// differently, so such a mode can't prove that the file is not executable.
 fn volume_may_set_file_mode(startup: &Startup, path: &str) -> bool {
     let volume = startup
         .mounts
@@ -138,7 +140,8 @@ pub(super) fn find_missing_bitnami_script(startup: &Startup) -> Option<MissingPr
             MountLookup::File(source) => source.text.into_owned(),
             _ => word,
         };
-        // An indented line may be in a branch that tests for the file.
+        // Only unindented lines match, since an indented call may be in a branch that first tests whether the script
+        // exists.
         for line in script.lines().filter(|line| !line.contains("||")) {
             let command = line.trim_start_matches(". ").trim_start_matches("source ").trim_start_matches("exec ");
             let path = command.split([' ', ';']).next().unwrap_or_default();
