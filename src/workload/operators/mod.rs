@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{Kind, ObjectRef, array_at, is_custom_resource_version, text_at};
 
-/// The group of Hyperspike's valkey-operator, whose resources are not judged.
+/// The API group of Hyperspike's valkey-operator, whose resources no rule judges.
 const HYPERSPIKE: &str = "hyperspike.io";
 
 /// The suffixes of custom kinds that are named after Redis but describe a client, such as `RedisStreamSource`.
 const CLIENT_KIND_SUFFIXES: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
 
-/// The group of Redis Enterprise, another server whose operator manages its memory itself.
+/// The API group of Redis Enterprise, whose operator manages the servers' memory itself.
 const ENTERPRISE: &str = "app.redislabs.com";
 
 /// Lists the API groups of the known Redis operators. Every kind in these groups counts, since a new kind may own
@@ -36,8 +36,8 @@ fn is_redis_operator_kind(group: &str, kind: &str) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CustomOwner<'a> {
     pub(crate) kind: &'a str,
-    /// True if the owner belongs to a Redis operator, which also configures servers at run time. Any other controller
-    /// only copies a template.
+    /// True if the owning resource belongs to a Redis operator, which also configures servers at run time. Any other
+    /// controller only copies a Pod template.
     pub(crate) is_redis_operator: bool,
 }
 
