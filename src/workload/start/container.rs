@@ -67,8 +67,8 @@ pub(crate) struct ContainerContext<'s, 'a> {
     pub(crate) environment: &'s ContainerEnvironment,
     /// The working directory, if known.
     pub(crate) directory: Option<&'s str>,
-    /// True if a private emptyDir counts as empty at startup. This is set for a Sentinel, which keeps rewriting its
-    /// configuration file, so that after a restart its script finds only what the script itself created.
+    /// True if an emptyDir that no other container mounts counts as empty at startup, even after a restart. This is set
+    /// for a Sentinel, whose script then finds only the configuration file that it created and the Sentinel rewrote.
     pub(crate) ignores_files_of_earlier_starts: bool,
     /// True for an init container, whose emptyDirs contain only the files that earlier init containers wrote.
     pub(crate) is_init: bool,
@@ -90,7 +90,7 @@ impl ContainerContext<'_, '_> {
         STANDARD_FOLDERS.contains(&path) || self.directory == Some(path) || self.mounts.has_mount_at_or_below(path)
     }
 
-    /// Returns true if the image is known to lack `path`, and no injector may add it.
+    /// Returns true if the image is known to lack `path`, and no mutating webhook may inject a file there.
     fn image_lacks_path(&self, path: &str) -> bool {
         !self.may_get_injected_files_or_variables()
             && self.images.lacks_path(text_at(self.mounts.container, "/image"), path)

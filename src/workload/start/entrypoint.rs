@@ -33,7 +33,7 @@ pub(crate) struct ContainerProcess {
     pub(crate) is_scripted: bool,
     /// True if the manifest sets `command`.
     pub(crate) has_command: bool,
-    /// The missing input, if the startup could not be simulated.
+    /// The missing input, if the container's startup could not be simulated; otherwise `None`.
     pub(crate) unseen: Option<Needs>,
     /// The missing input, if the manifest directly names a program that can't be simulated and so may start anything.
     pub(crate) unfollowed: Option<Needs>,
@@ -45,13 +45,14 @@ pub(crate) struct ContainerProcess {
     pub(crate) argv_position: Option<ArgvPosition>,
     /// The place of the start script that was simulated.
     pub(crate) script_at: Option<Place>,
-    /// The path of a start script that does not exist, if nothing else can start a server.
+    /// The path of a start script that the container runs but that does not exist; `None` if there is none, or if
+    /// another command may start a server.
     pub(crate) missing_script: Option<String>,
     /// The programs that the script calls and that were not simulated.
     pub(crate) unknown_programs: Vec<String>,
-    /// The possible commands that start a server. One of them runs.
+    /// The command that starts a server on each execution path of the startup; empty if none was found.
     pub(crate) start_commands: Vec<StartCommand>,
-    /// The missing input, if a command may reconfigure the running server.
+    /// The missing input, if a script, hook, probe or sidecar may reconfigure the running server; otherwise `None`.
     pub(crate) runtime_config_changes: Option<Needs>,
     /// The files that a program other than the server reads. An overlay must not change them.
     pub(crate) files_read_by_scripts: BTreeSet<String>,
@@ -97,14 +98,14 @@ pub(crate) struct CommandLine {
 }
 
 impl CommandLine {
-    pub(crate) fn read_expanded(world: &ContainerContext) -> Self {
-        let container = world.mounts.container;
+    pub(crate) fn read_expanded(context: &ContainerContext) -> Self {
+        let container = context.mounts.container;
         let command = array_at(container, "/command").len();
         let mut line = Self { words: Vec::new(), command_len: command };
         let mut bytes = 0;
         for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
-            let word = world.environment.expand_manifest_value(word);
-            if !world.budget_meter().keep(COST_PER_ARGUMENT + word.size_in_bytes()) {
+            let word = context.environment.expand_manifest_value(word);
+            if !context.budget_meter().keep(COST_PER_ARGUMENT + word.size_in_bytes()) {
                 break; // The budget is spent, so the remaining arguments can't be used.
             }
             bytes += word.size_in_bytes();
@@ -149,23 +150,23 @@ impl CommandLine {
 /// Simulates the entrypoint of the container at `container_at`. `volumes` contains the files that init containers
 /// wrote.
 pub(crate) fn simulate_entrypoint(
-    world: &ContainerContext,
+    context: &ContainerContext,
     volumes: &VolumesAfterInit,
     container_at: &Pointer,
 ) -> ContainerProcess {
     let files = volumes.files.clone();
-    let mut command_line = CommandLine::read_expanded(world);
-    if world.budget_meter().is_spent() {
-        command_line = CommandLine::read_unexpanded(world.mounts.container);
+    let mut command_line = CommandLine::read_expanded(context);
+    if context.budget_meter().is_spent() {
+        command_line = CommandLine::read_unexpanded(context.mounts.container);
     }
     let has_command = command_line.command_len > 0;
-    let directory = world.directory.map(str::to_owned);
+    let directory = context.directory.map(str::to_owned);
     if command_line.is_handled_by_image_entrypoint() {
         let written = Some(ArgvPosition { skipped: 0, command_len: 0 });
         let mut command = StartCommand::from_image_entrypoint_args(&command_line.words, files, directory);
         let argv = command.argv.clone();
         let replaced =
-            world.images.missing_input_if_args_replace_start_script(text_at(world.mounts.container, "/image"));
+            context.images.missing_input_if_args_replace_start_script(text_at(context.mounts.container, "/image"));
         if let Some(needs) = replaced
             && !command_line.words.is_empty()
         {
@@ -179,38 +180,40 @@ pub(crate) fn simulate_entrypoint(
             ..ContainerProcess::default()
         };
     }
-    if world.budget_meter().is_spent() {
+    if context.budget_meter().is_spent() {
         return guess_process_without_simulation(&command_line, directory);
     }
-    let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
+    let has_stdin = json::at(context.mounts.container, "/stdin") == Some(&Value::Bool(true));
     let mut invocation =
         ContainerCommand { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
-    let mut outcome = world.simulate_command(&invocation).outcome;
-    let may_be_kept = try_simulate_as_first_start(world, volumes, &mut invocation, &mut outcome);
+    let mut outcome = context.simulate_command(&invocation).outcome;
+    let may_be_kept = try_simulate_as_first_start(context, volumes, &mut invocation, &mut outcome);
     let mut commands = outcome.starts.iter().map(StartCommand::from_script_start);
-    if commands.any(|command| FilesAtStart { world, start_command: &command }.is_config_unknown_due_to_branches()) {
+    if commands
+        .any(|command| FilesAtStart { world: context, start_command: &command }.is_config_unknown_due_to_branches())
+    {
         invocation.mode = RunMode::EntrypointWithSeparatePaths;
         outcome =
-            world.budget_meter().run_within_part(|| world.simulate_command(&invocation).outcome).unwrap_or(outcome);
+            context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome).unwrap_or(outcome);
     }
     if may_be_kept {
         // The script may keep an older copy of the configuration on a volume, and an overlay would not reach that copy.
         outcome.inspected_files.insert(ANY_FILE.to_owned());
     }
-    ContainerProcess { has_command, ..build_process_from_outcome(world, &command_line, outcome, container_at) }
+    ContainerProcess { has_command, ..build_process_from_outcome(context, &command_line, outcome, container_at) }
 }
 
 /// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
 pub(super) fn guess_process_of_oversized_sidecar(
-    world: &ContainerContext,
+    context: &ContainerContext,
     volumes: &VolumesAfterInit,
     container_at: &Pointer,
 ) -> ContainerProcess {
-    let command_line = CommandLine::read_unexpanded(world.mounts.container);
-    if command_line.is_handled_by_image_entrypoint() || world.budget_meter().is_spent() {
-        return simulate_entrypoint(world, volumes, container_at);
+    let command_line = CommandLine::read_unexpanded(context.mounts.container);
+    if command_line.is_handled_by_image_entrypoint() || context.budget_meter().is_spent() {
+        return simulate_entrypoint(context, volumes, container_at);
     }
-    let process = guess_process_without_simulation(&command_line, world.directory.map(str::to_owned));
+    let process = guess_process_without_simulation(&command_line, context.directory.map(str::to_owned));
     ContainerProcess { unseen: Some(Needs::Budget), is_unfinished: process.start_commands.is_empty(), ..process }
 }
 
@@ -243,13 +246,14 @@ fn guess_process_without_simulation(command_line: &CommandLine, directory: Optio
 
 /// Converts the outcome of simulating a command line into the container's process.
 fn build_process_from_outcome(
-    world: &ContainerContext,
+    context: &ContainerContext,
     command_line: &CommandLine,
     outcome: ScriptOutcome,
     container_at: &Pointer,
 ) -> ContainerProcess {
     let has_program = !outcome.has_script && outcome.starts.is_empty();
-    // A script that exhausts the budget, calls only known programs and names no server most likely monitors one.
+    // A script that calls only known programs and names no server most likely just monitors one, so it is ignored if it
+    // exhausts the budget.
     let is_watcher = !outcome.mentions_server && outcome.unknown_programs.is_empty();
     let starts_nothing =
         outcome.starts.is_empty() && outcome.unfollowed.is_empty() && outcome.unknown_programs.is_empty();
@@ -268,7 +272,7 @@ fn build_process_from_outcome(
     };
     if outcome.has_script {
         process.script_at =
-            find_place_of_start_script(world.mounts, command_line, outcome.scripts.last(), container_at);
+            find_place_of_start_script(context.mounts, command_line, outcome.scripts.last(), container_at);
     }
     for start in &outcome.starts {
         if start.is_built_by_image {

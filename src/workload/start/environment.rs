@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::pod::{PodContext, WORK_OF_FIELD};
+use crate::budget::Meter;
 use crate::kubernetes::{Quantity, Seen, array_at, json, json_member, scalar_to_string, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::{PartialText, TextShape, UnknownPiece};
@@ -20,14 +21,16 @@ const BYTES_PER_VARIABLE: usize = 160;
 /// The maximum total size in bytes of a container's arguments, and separately of its variables.
 pub(super) const MAX_TOTAL_BYTES: usize = 256 << 10;
 
-/// The stand-in for an unknown password inside an argument or inline script, which can be parsed only if fully known.
+/// The text that replaces an unknown password in an argument or inline script, since a script can be parsed only if its
+/// whole text is known.
 const ANY_PASSWORD: &str = "password";
 
 /// The environment of a container.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ContainerEnvironment {
     values: BTreeMap<String, PartialText>,
-    /// The missing input, if a source that can't be read may define more variables.
+    /// The missing input, if an unreadable `envFrom` source may define more variables; `None` if all variables are
+    /// known by name.
     unreadable_source: Option<Needs>,
     /// True if the kubelet adds variables for the namespace's Services (`enableServiceLinks`).
     has_service_links: bool,
@@ -43,7 +46,7 @@ impl ContainerEnvironment {
             Self { has_service_links: has_services, assumptions: pod.assumptions.clone(), ..Self::default() };
         for from in array_at(container, "/envFrom") {
             if !try_charge_budget_for_variable(pod, 0) {
-                environment.mark_all_values_unknown(pod, &Needs::Budget);
+                environment.mark_all_values_unknown(&pod.meter, &Needs::Budget);
                 break;
             }
             environment.add_env_from_source(pod, from);
@@ -51,7 +54,7 @@ impl ContainerEnvironment {
         let mut bytes = 0;
         for entry in array_at(container, "/env") {
             if !try_charge_budget_for_variable(pod, 0) {
-                environment.mark_all_values_unknown(pod, &Needs::Budget);
+                environment.mark_all_values_unknown(&pod.meter, &Needs::Budget);
                 break;
             }
             let name = text_at(entry, "/name").to_owned();
@@ -195,7 +198,7 @@ impl ContainerEnvironment {
         if name.is_empty() {
             if !secret.is_empty() {
                 self.mark_all_values_unknown(
-                    pod,
+                    &pod.meter,
                     &Needs::thing("Secret {}, which Plimsoll does not read").with(secret),
                 );
             }
@@ -205,21 +208,22 @@ impl ContainerEnvironment {
             Seen::Found(config_map) => config_map,
             Seen::Absent if optional => return,
             Seen::Absent | Seen::Unknown(_) => {
-                return self.mark_all_values_unknown(pod, &Needs::object(pod.config_map_ref(name)));
+                return self.mark_all_values_unknown(&pod.meter, &Needs::object(pod.config_map_ref(name)));
             }
         };
         let prefix = text_at(env_from, "/prefix");
         for (key, value) in config_map.get("data").and_then(Value::as_object).into_iter().flatten() {
             if !try_charge_budget_for_variable(pod, prefix.len() + key.len()) {
-                return self.mark_all_values_unknown(pod, &Needs::Budget);
+                return self.mark_all_values_unknown(&pod.meter, &Needs::Budget);
             }
             self.values.insert(format!("{prefix}{key}"), pod.to_cached_shell_text(value.as_str().unwrap_or_default()));
         }
     }
 
-    /// Marks all variables so far as unknown, because an unreadable source may override any of them.
-    fn mark_all_values_unknown(&mut self, pod: &PodContext, needs: &Needs) {
-        pod.meter.work(WORK_OF_FIELD * self.values.len());
+    /// Marks all environment variables read so far as unknown, because an unreadable `envFrom` source may override any
+    /// of them.
+    fn mark_all_values_unknown(&mut self, meter: &Meter, needs: &Needs) {
+        meter.work(WORK_OF_FIELD * self.values.len());
         let hidden = PartialText::fully_unknown(needs.clone());
         for value in self.values.values_mut() {
             value.clone_from(&hidden);
