@@ -16,7 +16,7 @@ use crate::needs::Needs;
 /// The field name that reports show for an assumption about the delivery of a directive.
 const DELIVERY: &str = "delivery";
 
-/// The assumptions that affect a whole configuration file: without them, no line of the file is proved.
+/// The assumptions that affect a whole redis.conf: if one of them is false, any line of the file may differ.
 const WHOLE_FILE_ASSUMPTIONS: [ModelAssumption; 3] =
     [ModelAssumption::FirstStart, ModelAssumption::Link, ModelAssumption::LongPattern];
 
@@ -75,8 +75,8 @@ impl Workload {
         Some(proven)
     }
 
-    /// Stores a second model, read as if a Secret made all files of its projected volume unknown, as rulesets before
-    /// 0.7 do.
+    /// Stores in each container its configuration from `reading`, a model in which a Secret makes all files of its
+    /// projected volume unknown. Rulesets before 0.7 judge that model.
     pub(super) fn store_secret_hidden_reading(&mut self, reading: Reading) {
         self.is_cut_short |= reading.is_cut_short();
         let hidden = reading.workload();
@@ -99,7 +99,7 @@ impl Workload {
             let Some(config) = &mut container.config else { continue };
             let Some(hidden) = config.secret_hidden_reading.take() else { continue };
             match &hidden.config {
-                // Both readings used the same files, so keep the current configuration, which a caller may have
+                // Both models loaded the same files, so keep the current configuration, which a caller may have
                 // amended.
                 Some(before) if before.files == config.files && before.unseen == config.unseen => {}
                 Some(before) => config.clone_from(before),
@@ -123,9 +123,9 @@ impl Workload {
         Some(model)
     }
 
-    /// Marks the configuration's facts as assumed, for a start script that fits the work budget only because of the
-    /// interpreter's shortcuts. The budget limits what a released ruleset may deny, so an optimisation must not prove
-    /// more facts.
+    /// Marks the facts of each Redis configuration as assumed. This is for a start script that fits the work budget
+    /// only because of the shell interpreter's optimisations: these must not prove more facts, or a released ruleset
+    /// would deny more workloads.
     pub(super) fn mark_config_assumed_for_budget_shortcuts(&mut self) {
         use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
         let assumed: Vec<FactName> = self.list_assumed_facts().map(|assumed| assumed.unknown.fact).collect();
@@ -137,8 +137,8 @@ impl Workload {
             if self.sentinels.is_none() {
                 facts.push(FactName::Topology);
             }
-            // A configuration that the server rejects leaves every fact unknown, but the rejection must not count as
-            // proved either.
+            // If the server rejects its configuration, every fact is unknown already. Mark the facts as assumed anyway,
+            // so that the rejection does not count as proved.
             if !has_certain_config_error(container) {
                 facts
                     .retain(|fact| !assumed.contains(fact) && self.unknown.iter().all(|unknown| unknown.fact != *fact));
@@ -152,8 +152,8 @@ impl Workload {
         }
     }
 
-    /// Returns `self`, a model read with `assumptions`, if it adds facts to the `proven` model and contradicts none;
-    /// otherwise `None`.
+    /// Returns `self`, a model built with `assumptions`, with its additional facts marked as assumed; `None` if it
+    /// contradicts the `proven` model, loses one of its facts, or adds none.
     pub(super) fn accept_if_it_extends_proven_model(
         mut self,
         proven: &Self,
@@ -164,7 +164,8 @@ impl Workload {
         if is_first_start && proven.containers.iter().any(has_certain_config_error) {
             return None;
         }
-        // A fatal line in a copied configuration file does not disprove the assumption that the volume is empty.
+        // Under the assumption that the volume has no older configuration, a new fatal line in a copied file is a real
+        // error, not evidence that the assumption is wrong.
         let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariable);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
@@ -222,7 +223,7 @@ impl Container {
     }
 }
 
-/// Adds a server's facts to the unknown facts if the container's role is unknown, since they were then unknown too.
+/// Adds maxmemory, its policy, persistence and storage to a container's unknown facts if its role is among them.
 fn add_facts_hidden_by_unknown_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
     if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
@@ -246,18 +247,23 @@ fn make_fact_unknown(container: &mut Container, unknown: &UnknownFact) {
     }
 }
 
-/// Returns an unknown fact to represent a configuration file that is readable only with assumptions; `None` if the file
-/// was readable without them, or is still unreadable.
-fn find_fact_for_newly_read_file(assumed: &Container, proven: &Container) -> Option<UnknownFact> {
-    let needs = proven.config.as_ref()?.unseen.clone()?;
-    let fact = if assumed.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
-    assumed.config.as_ref()?.unseen.is_none().then(|| UnknownFact { fact, needs, at: assumed.at.clone() })
+/// Returns the fact to mark as assumed (a Sentinel's quorum, or else persistence) if a container's configuration file
+/// is readable only with assumptions; `None` if it is readable without them, or not even with them.
+fn find_fact_for_newly_read_file(with_assumptions: &Container, without_assumptions: &Container) -> Option<UnknownFact> {
+    let needs = without_assumptions.config.as_ref()?.unseen.clone()?;
+    let fact = if with_assumptions.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
+    with_assumptions.config.as_ref()?.unseen.is_none().then(|| UnknownFact {
+        fact,
+        needs,
+        at: with_assumptions.at.clone(),
+    })
 }
 
 /// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
 /// version of the file.
 fn make_config_file_unknown(container: &mut Container, unknown: &UnknownFact) {
-    // Facts of the whole workload are recorded on its first Redis container, but may not concern that container.
+    // Topology and quorum are recorded on the workload's first Redis container, but may not come from that container's
+    // file.
     let is_own = match unknown.fact {
         FactName::Topology => false,
         FactName::Quorum => container.role == Role::Sentinel,
@@ -274,7 +280,7 @@ fn subtract_unknown_facts(facts: &[UnknownFact], excluded: &[UnknownFact]) -> Ve
     facts.iter().filter(|unknown| excluded.iter().all(|other| other.fact != unknown.fact)).cloned().collect()
 }
 
-/// Returns true if the server certainly rejects its configuration. An assumption that leads to this result is wrong.
+/// Returns true if the container's server certainly rejects its configuration at startup.
 fn has_certain_config_error(container: &Container) -> bool {
     container.config.iter().flat_map(|config| &config.problems).any(|problem| problem.certain)
 }

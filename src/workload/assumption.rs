@@ -47,7 +47,7 @@ pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a
 /// A fact of the model that is known only if assumptions are made.
 #[derive(Debug, Clone)]
 pub(crate) struct AssumedFact {
-    /// The unknown fact that the model has without the assumptions.
+    /// The fact's name and missing input, as the model reports them when no assumptions are made.
     pub(crate) unknown: UnknownFact,
     pub(crate) assumptions: Vec<ModelAssumption>,
 }

@@ -11,9 +11,11 @@ use super::start::pod::PodContext;
 use super::start::script_cache::ScriptCache;
 use crate::kubernetes::{Inventory, Lookup, LookupRecorder, RecordedLookups, json};
 
-/// The largest size of a cached model's input objects. Larger inputs are rare, and would evict all other entries.
+/// The maximum total bytes of the Kubernetes objects that a cached model was read from. A larger entry is rare, and
+/// would evict all others.
 const MAX_SOURCE_BYTES: usize = 256 << 10;
-/// An entry's inputs count twice towards its size: as JSON trees, and as the strings that the model copies from them.
+/// The factor by which a cache entry's source objects count towards its size: once as JSON trees, and once as the
+/// strings that the model copies.
 const COPIES_OF_SOURCES: usize = 2;
 
 /// A cached model, with the workload object and the look-ups that it was read from.
@@ -41,13 +43,14 @@ impl CachedModel {
         let startups = simulate_container_startups(&pod);
         let free_bytes = pod.meter.room();
         let reading = build_model_with_fallbacks(&pod, startups);
-        // Includes and scripts can expand a small input into a large configuration, so count the memory actually used.
+        // Includes and scripts can expand a small object into a large configuration, so measure the memory that
+        // building the model used.
         let config_bytes = free_bytes.saturating_sub(pod.meter.room());
         let ran_out = pod.meter.ran_out_with_cache();
         drop(pod);
         if ran_out {
-            // Read again without the script cache: an unknown fact is never denied, so earlier requests must not make
-            // one unknown.
+            // The script cache used up the budget, so read again without it. Unknown facts never lead to a denial, so
+            // scripts cached by earlier requests must not make a fact unknown.
             drop((reading, recorder));
             return Self::read_model_and_cache_entry(object, inventory, None);
         }

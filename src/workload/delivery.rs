@@ -19,8 +19,8 @@ use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS, base_name};
 
 impl Container {
-    /// Returns the delivery for one directive. This is the container's usual delivery, unless the start script passes
-    /// the directive on the command line, which overrides every file.
+    /// Returns the delivery for one directive. This is `self.delivery`, unless that is a file and the start script
+    /// passes the directive on the command line, which overrides every file.
     #[must_use]
     pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));

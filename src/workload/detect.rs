@@ -283,7 +283,7 @@ pub(super) fn looks_like_server_name(name: &str) -> bool {
     for word in name.split(['-', '_', '.']) {
         match word.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
             "redis" | "valkey" | "keydb" => is_server = true,
-            // Allow the usual words of server names, and version suffixes such as `c9s` and `el8`.
+            // Allow numbers, `SERVER_WORDS` such as `master`, and distribution suffixes such as `c9s` and `el8`.
             other if other.is_empty() || SERVER_WORDS.contains(&other) => {}
             _ if word.len() <= 4 && word.contains(|letter: char| letter.is_ascii_digit()) => {}
             _ => return false,

@@ -14,8 +14,8 @@ const REMOVED_API_VERSION: &str = "policy/v1beta1";
 
 /// Returns the PodDisruptionBudgets that select the workload's Pods; unset if there are none. No look-up is made for a
 /// workload with a single Pod, since a node drain evicts that Pod in any case.
-pub(crate) fn read_disruption_budgets(pod: &PodContext, replicas: Option<u64>) -> Fact<Vec<ObjectRef>> {
-    if replicas.is_none_or(|replicas| replicas < 2) {
+pub(crate) fn read_disruption_budgets(pod: &PodContext, replica_count: Option<u64>) -> Fact<Vec<ObjectRef>> {
+    if replica_count.is_none_or(|replica_count| replica_count < 2) {
         return Fact::Unset;
     }
     let lookup = Lookup::All(&Kind::POD_DISRUPTION_BUDGET, pod.namespace.to_owned());

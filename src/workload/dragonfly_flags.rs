@@ -57,8 +57,8 @@ struct Flag {
 /// The flags of one Dragonfly container.
 pub(crate) struct DragonflyFlags {
     flags: Vec<Flag>,
-    /// The missing input for the last unreadable argument or file, and the number of earlier flags, which it may
-    /// override.
+    /// The missing input for the last unreadable argument or flag file, and the number of flags before it, which it may
+    /// override; `None` if all were readable.
     last_unreadable: Option<(Needs, usize)>,
     environment: ContainerEnvironment,
     /// The names of the variables in the container's `env`, in order.
@@ -67,7 +67,8 @@ pub(crate) struct DragonflyFlags {
 }
 
 impl DragonflyFlags {
-    /// Reads the Dragonfly flags of the container at `container_at` in a workload object.
+    /// Reads the Dragonfly flags of the container at `container_at`; `None` if `object` is no workload or has no such
+    /// container.
     pub(crate) fn read(object: &Value, container_at: &Pointer, inventory: &dyn Inventory) -> Option<Self> {
         let recorder = LookupRecorder::new(inventory);
         let pod = PodContext::from_workload_object(object, &recorder, None)?;

@@ -8,7 +8,7 @@ use super::unknown::list_unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
 use crate::needs::Needs;
 
-/// The directives that are recorded as external settings.
+/// The directives whose values are recorded at a rollout, because a ConfigMap may change them later.
 const DIRECTIVES: [&str; 2] = ["maxmemory", "maxmemory-policy"];
 /// The name under which the memory limit is recorded as an external setting.
 const LIMIT: &str = "limit";
@@ -77,7 +77,7 @@ impl Workload {
         for server in &mut self.containers {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
             let (Some(config), Some(known)) = (&mut server.config, &now.config) else { continue };
-            // Copy the memory limit along with maxmemory, so that their ratio does not mix the two states.
+            // Copy the memory limit along with maxmemory, so that both come from the same version of the workload.
             if config.copy_unknown_maxmemory_settings_from(known) || server.memory.default_unseen.is_some() {
                 server.memory = now.memory.clone();
             }
@@ -102,7 +102,8 @@ fn is_config_map_lookup(lookup: &Lookup) -> bool {
     matches!(lookup, Lookup::Object(object) if object.kind == "ConfigMap")
 }
 
-/// Returns true if the server's memory limit depends only on a LimitRange default, and that default is known.
+/// Returns true if neither the container nor its Pod declares a memory limit, and the namespace's LimitRanges could be
+/// read.
 fn has_known_limit_range_default(server: &Container) -> bool {
     let memory = &server.memory;
     memory.limit.is_none()

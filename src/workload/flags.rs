@@ -5,13 +5,15 @@ use super::flavours::variable::FlagsVariable;
 use super::flavours::{find_flags_variable, role_started_by_image_script};
 use super::start::Startup;
 
-/// Returns true if directives must reach the server through its start script, because no flags variable applies.
+/// Returns true if a script starts the server, and no environment variable such as `REDIS_EXTRA_FLAGS` can pass
+/// directives to it.
 pub(crate) fn takes_directives_through_script(start: &Startup) -> bool {
     start.process.is_scripted && find_flags_variable_for_delivery(start).is_none()
 }
 
-/// Returns the entrypoint's flags variable, if directives should be added there. If the container has arguments, the
-/// variable is used only if it comes after them and may already be set.
+/// Returns the environment variable, such as `REDIS_EXTRA_FLAGS`, to which directives should be added; `None` if the
+/// image has none. If the container has arguments, the variable is used only if it overrides them and may already be
+/// set.
 pub(crate) fn find_flags_variable_for_delivery(start: &Startup) -> Option<FlagsVariable> {
     let variable = find_flags_variable(start.container, &start.process)?;
     let last = start.process.argv.last();

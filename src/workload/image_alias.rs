@@ -15,7 +15,8 @@ use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
 
 /// A source of image aliases, implemented by the active policies.
 pub(crate) trait ImageAliases {
-    /// Returns the public image that `image` is declared to behave like in this workload.
+    /// Returns the public image that a policy declares `image` to behave like in the workload `object`; `None` if no
+    /// policy does.
     fn find_public_alias_for_image(&self, object: &Value, image: &str) -> Option<String>;
 }
 
@@ -90,8 +91,8 @@ pub(super) fn read_model_with_image_aliases(
         {
             restore_manifest_image_names(aliased, object)
         }
-        // An alias must never exempt a workload, so keep the original model. Add the aliased reading's look-ups, since
-        // their results may reveal more.
+        // An image alias must never exempt a workload from rules, so keep the model built without aliases. Add the
+        // look-ups of the aliased model, whose results may reveal more.
         (Reading::Workload(mut original), aliased) => {
             let references = &mut Arc::make_mut(&mut original).references;
             references.extend_from_slice(aliased.references());

@@ -71,7 +71,7 @@ impl Answers {
         self.info.text(OUT_OF_CONNECTIONS).is_some()
     }
 
-    /// Returns true if the server may still be looking for its master or its peers.
+    /// Returns true if the server started so recently that it may still be looking for its master or its peers.
     pub(crate) fn has_just_started(&self) -> bool {
         self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < JUST_STARTED_SECONDS)
     }
@@ -83,20 +83,21 @@ impl Answers {
         )
     }
 
-    /// Returns true for a replica whose link is down while it neither syncs nor loads its own file.
+    /// Returns true for a replica whose link to its master is down while it is neither syncing nor loading its data
+    /// from disk.
     pub(crate) fn is_master_link_down(&self) -> bool {
         self.info.text("master_link_status") == Some("down")
             && self.info.number("master_sync_in_progress") == Some(0)
             && self.info.number("loading").unwrap_or(0) == 0
     }
 
-    /// Returns true for a replica whose link has never been up. Redis then reports `master_link_down_since_seconds` as
-    /// -1.
+    /// Returns true for a replica whose link to its master has never been up. Redis then reports
+    /// `master_link_down_since_seconds` as -1.
     pub(crate) fn has_never_synced(&self) -> bool {
         self.is_master_link_down() && self.info.number("master_link_down_since_seconds").is_none()
     }
 
-    /// Returns true for `slave0`, `slave1` and so on.
+    /// Returns true for the `INFO` fields that describe a master's replicas: `slave0`, `slave1` and so on.
     pub(crate) fn is_replica_info_field(name: &str) -> bool {
         name.strip_prefix("slave").is_some_and(|number| number.parse::<u32>().is_ok())
     }
@@ -117,7 +118,7 @@ impl Answers {
             let [offset, lag] =
                 ["offset", "lag"].map(|name| find_replica_attribute(replica, name)?.parse::<u64>().ok());
             let (Some(offset), Some(seconds)) = (offset, lag) else { continue };
-            // The offset stays 0 while a replica loads its first copy.
+            // A replica's offset stays 0 while it loads its first full sync, which is no lag.
             let replica = LaggingReplica { seconds, bytes: if offset == 0 { 0 } else { sent.saturating_sub(offset) } };
             if replica.has_stopped_acknowledging() || replica.bytes > backlog {
                 lagging.push(replica);

@@ -11,7 +11,7 @@ pub(super) fn has_overlong_name(template: &Value) -> bool {
     template.get("spec").is_some_and(|spec| field_contains_long_name("spec", spec))
 }
 
-/// Truncates a name from another object to the length that a model keeps.
+/// Truncates a name from a Kubernetes object to 1,024 bytes, so that the model stays small.
 pub(super) fn truncate_long_name(name: &str) -> String {
     name[..name.floor_char_boundary(MAX_BYTES)].to_owned()
 }

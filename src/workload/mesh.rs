@@ -17,7 +17,7 @@ const KUMA: &str = "Kuma";
 const ISTIO_PROBES: &str = "ISTIO_KUBE_APP_PROBERS";
 /// The largest value of `ISTIO_PROBES` that is parsed, in bytes. The work budget does not cover this parsing.
 const MAX_BYTES: usize = 16 << 10;
-/// The header in which Kuma keeps the original timeout.
+/// The HTTP header in which the service mesh Kuma keeps the original timeout of a probe that it rewrote.
 const KUMA_TIMEOUT: &str = "x-kuma-probes-timeout";
 
 impl Probe {

@@ -30,7 +30,7 @@ pub struct ModelCache {
 struct CacheEntries {
     objects: HashMap<ObjectRef, ObjectModels>,
     bytes: usize,
-    /// Counts accesses: the most recently used object has the highest number.
+    /// A counter that increases with every cache access, and supplies the timestamps for least-recently-used eviction.
     clock: u64,
 }
 
@@ -42,7 +42,7 @@ struct ObjectModels {
 }
 
 impl ModelCache {
-    /// Returns the result of reading `object` if a cached model is still valid for it.
+    /// Returns the cached result of reading `object`; `None` if no cached model is still valid for it.
     pub(super) fn find_cached_reading(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let models = self.lock().get_models_and_mark_used(&ObjectRef::of(object));
         models.iter().find_map(|model| model.reuse_if_still_valid(object, inventory))

@@ -4,8 +4,8 @@ use serde_json::{Map, Value};
 
 use crate::kubernetes::{array_at, json, text_at};
 
-/// The container fields that don't affect how the server starts. The exception is a probe's command, in which only
-/// numbers may change.
+/// The container fields that a model can update without simulating the server's startup again. In a probe's command,
+/// only numbers may change.
 pub(super) const RESOURCE_FIELDS: [&str; 4] = ["resources", "livenessProbe", "readinessProbe", "startupProbe"];
 
 /// The metadata fields that the API server sets between the two webhooks, or changes with every update.
@@ -18,7 +18,7 @@ pub(super) enum ModelDifference {
     Same,
     /// Only the resources of containers and the settings of their probes, such as timing, differ.
     ResourcesOrProbes,
-    /// Other fields differ too, so the model has to be built again.
+    /// The two versions of the object differ in more than resources and probes, so the model has to be built again.
     Other,
 }
 
@@ -39,7 +39,7 @@ pub(super) fn has_resource_field_ref_variable(container: &Value) -> bool {
     array_at(container, "/env").iter().any(|entry| json::at(entry, "/valueFrom/resourceFieldRef").is_some())
 }
 
-/// The section of an object in which two compared values lie.
+/// The part of a Kubernetes object, such as its metadata or a container, in which two compared values lie.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ObjectSection {
     Object,
@@ -82,7 +82,7 @@ impl ObjectSection {
         }
     }
 
-    /// Classifies a value of this section that only one of the two versions has.
+    /// Returns the effect on the model of a value in this part of the object that only one of its two versions has.
     fn classify_changed_value(self, value: &Value) -> ModelDifference {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
             return compare_maps(self, annotations, &Map::new());
@@ -132,15 +132,21 @@ fn compare_maps(section: ObjectSection, before: &Map<String, Value>, after: &Map
     difference.max(max_difference(added.map(|(key, value, _)| compare_field(section, key, value, None))))
 }
 
-/// Compares the field `key` of one version with `other`, its value in the other version, which is `None` if absent.
-fn compare_field(section: ObjectSection, key: &str, value: &Value, other: Option<&Value>) -> ModelDifference {
-    if section.ignores_field(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
+/// Compares the `value` of the field `key` in one version of an object with `other_version_value`, which is `None` if
+/// the other version lacks the field.
+fn compare_field(
+    section: ObjectSection,
+    key: &str,
+    value: &Value,
+    other_version_value: Option<&Value>,
+) -> ModelDifference {
+    if section.ignores_field(key) || (!value.is_object() && !value.is_array() && other_version_value == Some(value)) {
         return ModelDifference::Same;
     }
     let child_section = section.section_of_child_field(key, value);
-    other.map_or_else(
+    other_version_value.map_or_else(
         || child_section.classify_changed_value(value),
-        |other| compare_values(child_section, value, other),
+        |other_version_value| compare_values(child_section, value, other_version_value),
     )
 }
 

@@ -9,7 +9,8 @@ use super::long_names::truncate_long_name;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, array_at, json, json_member, text_at};
 use crate::needs::Needs;
 
-/// The maximum number of remapped or unresolved ports that are recorded. One is enough to rule out a headless Service.
+/// The maximum number of a Service's remapped or unresolved ports that are recorded. One is enough to show that the
+/// Service can't be made headless.
 const MAX_PORTS: usize = 16;
 
 /// The governing Service of a StatefulSet.

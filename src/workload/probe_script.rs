@@ -16,7 +16,7 @@ const MAX_SCRIPTS: usize = 8;
 /// The work charged to the budget for each byte of a script that is split into words.
 const WORK_PER_BYTE: usize = 16;
 
-/// The duration that a script gives to `timeout`.
+/// The duration that a probe's script passes to the program `timeout`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ScriptTimeout {
     /// The script's positional parameter with this number, such as 1 for `$1`.
@@ -24,7 +24,8 @@ enum ScriptTimeout {
     Seconds(i64),
 }
 
-/// Sets each probe's inner timeout from the mounted scripts that it runs, unless its command has a shorter timeout.
+/// Records in each probe the shortest `timeout` in the mounted scripts that it runs, unless its own command has a
+/// shorter one.
 pub(super) fn add_script_timeouts_to_probes(probes: &mut Probes, mounts: &ContainerMounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
         let command = strings_at(&probe.declared, "/exec/command");
@@ -98,7 +99,8 @@ struct ProbeScriptReader<'m, 'a> {
 }
 
 impl ProbeScriptReader<'_, '_> {
-    /// Returns the timeouts in a script, and in the scripts of the same folder that it calls.
+    /// Returns the durations passed to `timeout` in a mounted script and in the scripts of the same folder that it
+    /// calls; empty if the script is unreadable or has a loop.
     fn read_timeouts_in_script(&mut self, path: &str) -> Vec<ScriptTimeout> {
         let Some(text) = self.read_mounted_script(path) else { return Vec::new() };
         let command = [text];
@@ -137,7 +139,8 @@ impl ProbeScriptReader<'_, '_> {
         limits
     }
 
-    /// Returns the text of a mounted script, with continued lines joined.
+    /// Returns the text of a mounted script, with continued lines joined; `None` if it is not mounted or exceeds a
+    /// size, count or budget limit.
     fn read_mounted_script(&mut self, path: &str) -> Option<String> {
         self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
         let MountLookup::File(source) = self.mounts.look_up_path(path) else { return None };

@@ -101,8 +101,8 @@ fn read_number_or_default(declared: &Value, field: &str, default: i64) -> i64 {
     json_member(declared, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
 }
 
-/// Returns true if a probe's command may have a hidden timeout. A command that calls `redis-cli` or `valkey-cli` has
-/// none.
+/// Returns true if a probe has a command that does not call `redis-cli` or `valkey-cli`, and so may run a script with a
+/// timeout of its own.
 fn runs_unknown_script(command: &[String]) -> bool {
     let mut words = command.iter().flat_map(|word| word.split_whitespace());
     !command.is_empty() && !words.any(|word| matches!(base_name(word), "redis-cli" | "valkey-cli"))

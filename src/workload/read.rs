@@ -123,7 +123,8 @@ pub(super) fn build_model_with_fallbacks(pod: &PodContext, startups: Vec<Startup
     reading
 }
 
-/// Returns true if a container's startup leaves a fact unknown, or leaves no delivery for a directive.
+/// Returns true if the model lacks a fact that depends on a container's startup, or if a server has neither a maxmemory
+/// nor a delivery to set one.
 fn has_unknown_startup_facts(workload: &Workload) -> bool {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Role, Topology};
     let startup_facts = [Role, MaxmemoryBytes, MaxmemoryPolicy, Persistence, Topology, Quorum];
@@ -138,17 +139,17 @@ fn has_pending_config_map_lookup(pod: &PodContext, workload: &Workload) -> bool 
     config_maps.any(|lookup| matches!(pod.inventory.look(lookup), Seen::Unknown(_)))
 }
 
-/// Reads the Pod again with assumptions, and replaces `workload` if that resolves unknown facts. Returns the
-/// assumptions that were used.
+/// Builds the model again with assumptions, and replaces `workload` if that resolves unknown facts. Returns the tracker
+/// with the assumptions that were used.
 fn resolve_unknowns_with_assumptions(
     pod: &PodContext,
     workload: &mut Workload,
-    new_assumptions: fn() -> AssumptionTracker,
+    create_tracker: fn() -> AssumptionTracker,
 ) -> AssumptionTracker {
-    let mut assuming = pod.with_assumptions(new_assumptions());
+    let mut assuming = pod.with_assumptions(create_tracker());
     let mut reading = build_model_from_startups(&assuming, simulate_container_startups(&assuming));
     if assuming.meter.ran_out_with_cache() {
-        assuming = pod.with_assumptions(new_assumptions()).without_script_cache();
+        assuming = pod.with_assumptions(create_tracker()).without_script_cache();
         reading = build_model_from_startups(&assuming, simulate_container_startups(&assuming));
     }
     workload.is_cut_short |= assuming.meter.is_cut_short();
@@ -238,7 +239,8 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     Reading::Workload(Arc::new(workload))
 }
 
-/// Reads the flags of each Dragonfly container, which also adds the look-ups that its rules need to the references.
+/// Sets a Dragonfly workload's topology from its flags, and records if its maxmemory is unknown. Reading the flags also
+/// registers the look-ups that the Dragonfly rules need.
 fn add_dragonfly_facts(workload: &mut Workload, pod: &PodContext) {
     let places: Vec<_> = workload.list_dragonfly_containers().map(|server| server.at.clone()).collect();
     for at in places {
@@ -255,8 +257,8 @@ fn add_dragonfly_facts(workload: &mut Workload, pod: &PodContext) {
 }
 
 impl<'a> AnalysedContainer<'a> {
-    /// Detects a container's role and reads its configuration. `redis_count` counts the Pod's servers and Sentinels so
-    /// far.
+    /// Detects a container's role and reads its configuration. Increments `redis_count`, the number of the Pod's
+    /// servers and Sentinels so far, if the container is one.
     fn from_startup(mut startup: Startup<'a>, redis_count: &mut usize) -> Self {
         let mut role = detect_role(startup.container, &startup.process);
         *redis_count += usize::from(role.is_redis());

@@ -9,7 +9,7 @@ pub(crate) const HELM_VALUES: &str = "helmValues";
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RenderingFacts {
     pub(crate) values: Option<UserReleaseValues>,
-    /// The release name, if none was given and the chart's name was used instead.
+    /// The Helm release name, if the user gave none and the chart's name was used instead; otherwise `None`.
     pub(crate) guessed_name: Option<String>,
     /// The Secret keys that get new random values whenever Argo CD renders the chart.
     pub(crate) random_keys: Vec<RandomSecretKey>,

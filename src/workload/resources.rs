@@ -217,7 +217,7 @@ pub(crate) fn read_declared_memory(container: &Value, at: &Pointer) -> Memory {
     memory
 }
 
-/// Returns a container's CPU limit in millicores. A limit of 0 counts as no limit.
+/// Returns a container's CPU limit in millicores; `None` if it is unset, invalid or 0.
 pub(crate) fn read_cpu_limit_millicores(container: &Value) -> Option<u64> {
     let limit = Quantity::parse(&scalar_to_string(json::at(container, "/resources/limits/cpu")?)).ok()?;
     limit.saturating_mul(1000).bytes().filter(|millicores| *millicores > 0)
