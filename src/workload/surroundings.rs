@@ -58,7 +58,7 @@ impl<'a> Surroundings<'a> {
         }
     }
 
-    /// Reads an object, using this inventory, cache and image aliases.
+    /// Builds the model of an object or takes it from the cache, using this inventory and these image aliases.
     #[must_use]
     pub fn read(&self, object: &Arc<Value>) -> Reading {
         match self.aliases {

@@ -15,8 +15,8 @@ use crate::needs::{Name, Needs};
 pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = UnknownFactList(Vec::new());
     if workload.is_dragonfly() {
-        // Dragonfly's maxmemory is in flags that the model does not store, so the earlier result is kept. No rule reads
-        // Dragonfly's other facts.
+        // Dragonfly's maxmemory comes from flags that the model does not store and so can't be checked again: an
+        // existing entry for it is kept. No rule reads Dragonfly's other facts.
         facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
         add_unknown_memory_facts(&mut facts, workload);
         return facts.0;
@@ -79,8 +79,8 @@ fn add_unknown_container_facts(facts: &mut UnknownFactList, container: &Containe
     facts.add_if_unknown(FactName::Storage, container.storage.as_ref().and_then(Storage::needs), &container.at);
 }
 
-/// Marks the memory as unknown if a quantity is invalid, a default limit is unseen, or a Pod-level limit is shared
-/// between containers in unknown parts.
+/// Marks the memory as unknown if a quantity is invalid, the namespace's default limit can't be read, or a Pod-level
+/// limit is shared between containers in unknown parts.
 fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
     let servers = workload.containers.iter().filter(|container| container.role_for_display().is_redis());
     let containers = servers.clone().flat_map(|redis| &redis.memory.malformed);
@@ -102,7 +102,8 @@ fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
     }
 }
 
-/// Returns the `Needs` that describes the first numeric field of a probe that is written as a string.
+/// Describes the first numeric field of a probe that is written as a string, as a missing input; `None` if there is
+/// none.
 fn describe_number_written_as_string(probe: &Probe) -> Option<Needs> {
     let (field, text) =
         NUMERIC_FIELDS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;
@@ -117,7 +118,8 @@ fn describe_number_written_as_string(probe: &Probe) -> Option<Needs> {
 struct UnknownFactList(Vec<UnknownFact>);
 
 impl UnknownFactList {
-    /// Adds `fact` as unknown, unless `needs` is `None` or the fact is already listed.
+    /// Records that `fact` is unknown for lack of the input `needs`. Does nothing if `needs` is `None` or the fact is
+    /// already listed.
     fn add_if_unknown(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
         let Some(needs) = needs else { return };
         if !self.0.iter().any(|listed| listed.fact == fact) {

@@ -21,9 +21,9 @@ pub struct UnknownFact {
 pub enum FactName {
     /// The role of a container, such as server or Sentinel.
     Role,
-    /// The effective maxmemory.
+    /// The `maxmemory` that the server would start with.
     MaxmemoryBytes,
-    /// The effective maxmemory-policy.
+    /// The `maxmemory-policy` that the server would start with.
     MaxmemoryPolicy,
     /// The persistence settings, which decide if the data set is written to disk.
     Persistence,
@@ -41,11 +41,11 @@ pub enum FactName {
     Sentinels,
     /// The number of Sentinels that have to agree that a master is down.
     Quorum,
-    /// True if the StatefulSet's governing Service is headless.
+    /// The fact of whether the StatefulSet's governing Service is headless.
     GoverningServiceHeadless,
     /// The PodDisruptionBudgets that cover the Pods.
     DisruptionBudgets,
-    /// The state that the running servers report.
+    /// The live state of the running Redis servers, as opposed to their manifests.
     Live,
 }
 

@@ -39,7 +39,7 @@ pub(crate) enum MountLookup<'a> {
     File(MountedFileText<'a>),
     Missing,
     Folder,
-    /// The path can't be resolved without this missing input.
+    /// The content of the path is unknown; the `Needs` names the input that is missing to resolve it.
     Unknown(Needs),
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct ContainerMounts<'a> {
     pub(crate) container: &'a Value,
     /// The user that runs the container's commands.
     pub(super) user: ContainerUser,
-    /// The container's mounts, in the order of `volumeMounts`.
+    /// The container's volume mounts, in the order of `volumeMounts`.
     entries: Vec<MountEntry<'a>>,
 }
 
@@ -57,9 +57,9 @@ pub(crate) struct ContainerMounts<'a> {
 struct MountEntry<'a> {
     /// The `mountPath`, without a trailing slash.
     mount_path: &'a str,
-    /// The entry as the manifest declares it.
+    /// The JSON of the `volumeMounts` entry, as the manifest declares it.
     mount: &'a Value,
-    /// The `subPath` or the expanded `subPathExpr`; `None` if the expansion is unknown.
+    /// The mount's `subPath` or expanded `subPathExpr`: empty if it has neither, `None` if the expansion is unknown.
     sub_path: Option<String>,
 }
 
@@ -124,7 +124,8 @@ impl<'a> ContainerMounts<'a> {
         is_whole && !rest.is_empty() && !rest.contains('/') && self.mounts_api_object_volume(mount)
     }
 
-    /// Returns the mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path below it.
+    /// Returns the innermost mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path
+    /// below it. `None` if `path` is on no volume.
     pub(crate) fn find_mount_containing<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.entries.len() + path.len());
         let mut longest = 0;
@@ -141,7 +142,7 @@ impl<'a> ContainerMounts<'a> {
         best_match
     }
 
-    /// Returns the Pod's volume with this name.
+    /// Returns the Pod's volume with this name; `None` if the Pod template has no such volume.
     pub(crate) fn volume_by_name(&self, name: &str) -> Option<&'a Value> {
         self.pod.volume_by_name(name)
     }
@@ -195,9 +196,9 @@ impl<'a> ContainerMounts<'a> {
     }
 
     /// Describes the ConfigMap key that should provide the file at `path` but does not exist, and lists the existing
-    /// keys.
+    /// keys. `None` if the key exists, or if `path` is not in a known ConfigMap.
     pub(crate) fn describe_missing_config_map_key(&self, path: &str) -> Option<Needs> {
-        /// The maximum number of existing keys that the message lists.
+        /// The maximum number of a ConfigMap's existing keys that the message about a missing key lists.
         const MAX_NAMED: usize = 3;
         let (mount, inner) = self.find_mount_and_path_in_volume(path)?;
         let source = json_member(self.volume_by_name(text_at(mount, "/name"))?, "configMap")?;
@@ -277,7 +278,7 @@ impl<'a> ContainerMounts<'a> {
         users == 1 && self.volume_by_name(name).is_some_and(|volume| json_member(volume, "emptyDir").is_some())
     }
 
-    /// Charges the budget for scanning the mounts of all containers.
+    /// Charges the work budget for scanning the volume mounts of all the Pod's containers.
     fn charge_budget_for_mount_scan(&self) {
         for containers in ["/spec/containers", "/spec/initContainers"] {
             for container in array_at(self.pod.template, containers) {
@@ -357,7 +358,7 @@ impl<'a> ContainerMounts<'a> {
         if path_in_volume.is_empty() {
             return MountLookup::Folder;
         }
-        // If paths collide, the last source wins, as observed with a real kubelet.
+        // If several projected sources provide the same path, the last one wins, as observed with a real kubelet.
         for source in array_at(projected, "/sources").iter().rev() {
             if !self.pod.meter.work(WORK_OF_LOOKUP) {
                 return MountLookup::Unknown(Needs::Budget);
@@ -389,8 +390,8 @@ impl<'a> ContainerMounts<'a> {
         MountLookup::Missing
     }
 
-    /// Looks up the Pod field that a downward API item projects. Only annotations are resolved, since only they contain
-    /// configuration.
+    /// Returns the file that a downward API item projects from the Pod field `field_path`. Only annotations are
+    /// resolved, since only they contain configuration; any other field is unknown.
     fn find_projected_annotation(&self, field_path: &str) -> MountLookup<'a> {
         let key = field_path.strip_prefix("metadata.annotations['").and_then(|rest| rest.strip_suffix("']"));
         let Some(key) = key else { return MountLookup::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
@@ -411,7 +412,7 @@ impl<'a> ContainerMounts<'a> {
 /// key.
 fn may_secret_provide_path(secret: &Value, path_in_volume: &str) -> bool {
     let items = array_at(secret, "/items");
-    // The kubelet's folders, whose names start with `..`, contain the files of all sources.
+    // The kubelet's own folders in a projected volume, such as `..data`, contain the files of all sources.
     let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
     path_in_volume.starts_with("..")
         || (items.is_empty() && !path_in_volume.contains('/'))
@@ -430,7 +431,8 @@ fn decode_base64_text(encoded: &str) -> Option<String> {
     String::from_utf8(STANDARD.decode(encoded).ok()?).ok()
 }
 
-/// Returns the ConfigMap key that a ConfigMap volume would mount at a path, honouring `items`.
+/// Returns the ConfigMap key that a ConfigMap volume would mount at a path, honouring `items`; `None` if no key can
+/// appear there.
 fn config_map_key_for_path<'s>(volume_source: &'s Value, path_in_volume: &'s str) -> Option<&'s str> {
     let items = array_at(volume_source, "/items");
     if items.is_empty() {

@@ -12,7 +12,7 @@ use crate::shell::{
 };
 use crate::workload::assumption::ModelAssumption;
 
-/// The volumes of a Pod, as init containers left them.
+/// The content of a Pod's volumes after its init containers have run.
 #[derive(Default)]
 pub(crate) struct VolumesAfterInit {
     pub(super) files: CopyOnWrite<ContainerFiles>,
@@ -20,39 +20,41 @@ pub(crate) struct VolumesAfterInit {
     pub(super) with_unknown_content: Vec<String>,
 }
 
-/// Simulates a script again as on the Pod's first start. If only that makes a configuration file known, replaces
-/// `invocation` and `outcome` with the new ones and returns true.
+/// Simulates a script again as on the Pod's first start, when the files that it creates don't exist yet. If that makes
+/// an unknown configuration file known, replaces `invocation` and `outcome` with the new ones and returns true.
 pub(super) fn try_simulate_as_first_start(
-    world: &ContainerContext,
+    context: &ContainerContext,
     volumes: &VolumesAfterInit,
     invocation: &mut ContainerCommand,
     outcome: &mut ScriptOutcome,
 ) -> bool {
-    if !world.mounts.pod.assumptions.allows_assumptions() {
+    if !context.mounts.pod.assumptions.allows_assumptions() {
         return false;
     }
     let wanted: Vec<&String> = list_config_files_created_if_absent(outcome)
         .filter(|path| {
-            !is_file_known_at_server_start(world, outcome, path) && may_be_absent_on_first_start(world, volumes, path)
+            !is_file_known_at_server_start(context, outcome, path)
+                && may_be_absent_on_first_start(context, volumes, path)
         })
         .collect();
     if wanted.is_empty() {
         return false;
     }
     let mut first = invocation.clone();
-    for path in outcome.created_paths.iter().filter(|path| may_be_absent_on_first_start(world, volumes, path)) {
-        first.files.mark_path_missing(path, world);
+    for path in outcome.created_paths.iter().filter(|path| may_be_absent_on_first_start(context, volumes, path)) {
+        first.files.mark_path_missing(path, context);
     }
-    let Some(first_outcome) = world.budget_meter().run_within_part(|| world.simulate_command(&first).outcome) else {
+    let Some(first_outcome) = context.budget_meter().run_within_part(|| context.simulate_command(&first).outcome)
+    else {
         return false;
     };
     if first_outcome.unfollowed.len() > outcome.unfollowed.len()
-        || !wanted.iter().any(|path| is_file_known_at_server_start(world, &first_outcome, path))
+        || !wanted.iter().any(|path| is_file_known_at_server_start(context, &first_outcome, path))
     {
         return false;
     }
     (*invocation, *outcome) = (first, first_outcome);
-    world.try_assume(ModelAssumption::FirstStart)
+    context.try_assume(ModelAssumption::FirstStart)
 }
 
 /// Lists the configuration files that a script creates if they are absent. A Cluster's `nodes.conf` is skipped, since
@@ -61,24 +63,24 @@ pub(super) fn list_config_files_created_if_absent(outcome: &ScriptOutcome) -> im
     outcome.created_paths.iter().filter(|path| path.ends_with(".conf") && base_name(path) != "nodes.conf")
 }
 
-/// Returns true if the file at `path` is known whenever the script starts a server. If the script starts no server, the
-/// files at its end are checked.
-fn is_file_known_at_server_start(world: &ContainerContext, outcome: &ScriptOutcome, path: &str) -> bool {
+/// Returns true if the content of the file at `path` is known whenever the script starts a server. If the script starts
+/// no server, the file is checked when the script exits.
+fn is_file_known_at_server_start(context: &ContainerContext, outcome: &ScriptOutcome, path: &str) -> bool {
     let mut ends: Vec<&CopyOnWrite<ContainerFiles>> = outcome.starts.iter().map(|start| &start.files).collect();
     if ends.is_empty() {
         ends.extend(&outcome.files);
     }
-    !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, world), PathEntry::File(_)))
+    !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, context), PathEntry::File(_)))
 }
 
 /// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
-fn may_be_absent_on_first_start(world: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
-    let Some((_, mount, _)) = world.mounts.find_mount_containing(path) else { return false };
-    // If a server looks for a file in an unshared emptyDir, the file comes from elsewhere, such as an injected
-    // container.
-    !world.is_in_read_only_mount(path)
-        && !world.mounts.is_in_unshared_empty_dir(path)
+fn may_be_absent_on_first_start(context: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
+    let Some((_, mount, _)) = context.mounts.find_mount_containing(path) else { return false };
+    // A file that a server's script looks for in an emptyDir which no other container mounts must come from elsewhere,
+    // such as an injected container. So it can't be assumed absent.
+    !context.is_in_read_only_mount(path)
+        && !context.mounts.is_in_unshared_empty_dir(path)
         && !volumes.with_unknown_content.iter().any(|volume| volume == text_at(mount, "/name"))
-        && volumes.files.is_path_unchanged_by_scripts(path, world)
-        && matches!(world.look_up_path(path), PathEntry::Unknown(_))
+        && volumes.files.is_path_unchanged_by_scripts(path, context)
+        && matches!(context.look_up_path(path), PathEntry::Unknown(_))
 }

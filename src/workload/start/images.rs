@@ -7,13 +7,16 @@ use crate::shell::{KnownCommand, PartialText, TextShape};
 
 /// The built-in knowledge about container images and the scripts in them.
 pub(crate) trait ImageKnowledge: Sync {
-    /// Returns the working directory of an image, which applies if the manifest sets no `workingDir`.
+    /// Returns the working directory of an image, which applies if the manifest sets no `workingDir`; `None` if
+    /// unknown.
     fn default_working_directory(&self, image: &str) -> Option<&'static str>;
 
-    /// Describes the missing input for an image whose start script is replaced by `args`; `None` for other images.
+    /// For an image whose start script is replaced if the container sets `args`, describes the input that is then
+    /// missing; `None` for other images.
     fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str>;
 
-    /// Returns the directives of a configuration file that ships in the image, limited to those that rules read.
+    /// Returns the redis.conf text of a file that ships in the image, limited to the directives that rules read; `None`
+    /// if the file is unknown.
     fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str>;
 
     /// Returns true if a container's image has no configuration and no variables other than those that Plimsoll knows.
@@ -28,7 +31,7 @@ pub(crate) trait ImageKnowledge: Sync {
     /// Returns true if an image is known to set no variable with this name.
     fn lacks_variable(&self, image: &str, name: &str) -> bool;
 
-    /// Returns the characters that a variable of the image's scripts can contain, regardless of its source.
+    /// Returns the class of characters that a variable of the image's start scripts can contain, whoever sets it.
     fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape;
 
     /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.

@@ -38,9 +38,9 @@ pub(crate) mod way;
 pub(crate) struct Startup<'a> {
     /// The Pod template that contains the container.
     pub(crate) pod: &'a PodContext<'a>,
-    /// The container as declared.
+    /// The container's JSON, as the manifest declares it.
     pub(crate) container: &'a Value,
-    /// The container's path in the object.
+    /// The JSON pointer to the container in the workload object.
     pub(crate) at: Pointer,
     /// The container's environment variables, as far as they can be read.
     pub(crate) environment: ContainerEnvironment,
@@ -58,15 +58,15 @@ impl<'a> Startup<'a> {
         self.mounts.is_writable(path, self.images)
     }
 
-    /// Simulates the startup of the container at the path `at`. `prepared` contains the files that init containers
-    /// wrote.
+    /// Simulates the startup of the container at the JSON pointer `at`. `after_init` contains the files that init
+    /// containers wrote.
     pub(crate) fn simulate_container(
         pod: &'a PodContext<'a>,
         at: Pointer,
         container: &'a Value,
-        prepared: &PodAfterInit,
+        after_init: &PodAfterInit,
     ) -> Self {
-        let images = prepared.images;
+        let images = after_init.images;
         let environment = ContainerEnvironment::from_container(pod, container);
         let mounts = ContainerMounts::from_manifest(pod, container, &environment);
         if reinitializer::only_reruns_init_script(pod, container) {
@@ -81,14 +81,14 @@ impl<'a> Startup<'a> {
             is_init: false,
             images,
         };
-        let mut process = if prepared.main_container.as_ref() == Some(&at) {
-            simulate_process_with_sentinel_retry(&world, prepared, &at)
+        let mut process = if after_init.main_container.as_ref() == Some(&at) {
+            simulate_process_with_sentinel_retry(&world, after_init, &at)
         } else {
             let process = pod.run_on_sidecar_budget(
-                || simulate_process_with_sentinel_retry(&world, prepared, &at),
+                || simulate_process_with_sentinel_retry(&world, after_init, &at),
                 ContainerProcess::estimate_memory_bytes,
             );
-            process.unwrap_or_else(|| entrypoint::guess_process_of_oversized_sidecar(&world, &prepared.volumes, &at))
+            process.unwrap_or_else(|| entrypoint::guess_process_of_oversized_sidecar(&world, &after_init.volumes, &at))
         };
         concurrent_writers::apply_effects_of_hooks_and_sidecars(&world, &mut process);
         process.is_unfinished |= pod.meter.is_spent() && process.start_commands.is_empty();
@@ -112,8 +112,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Returns the mounted file that the file at `path` begins with when `start_command` runs, such as the original of
-    /// a copy.
+    /// Returns the mounted file that supplies the beginning of the file at `path` when `start_command` runs: that file
+    /// itself, or the original that a script copied there. `None` if there is none.
     pub(crate) fn find_mounted_original_of_file(
         &self,
         start_command: &StartCommand,
@@ -126,7 +126,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Returns the path of the mounted file that the file at `path` begins with when `start_command` runs.
+    /// Returns the path of the mounted file that supplies the beginning of the file at `path` when `start_command`
+    /// runs, such as the original of a copy; `None` if there is none.
     pub(crate) fn find_original_path_of_file(&self, start_command: &StartCommand, path: &str) -> Option<String> {
         let world = self.to_container_context();
         match (FilesAtStart { world: &world, start_command }).look_up_path(path) {
@@ -136,20 +137,21 @@ impl<'a> Startup<'a> {
     }
 }
 
-/// Simulates a container's command. Repeats the simulation if the first guess, Sentinel or not, proves wrong.
+/// Simulates a container's command. The simulation depends on a guess whether the container runs a Sentinel, and is
+/// repeated if that guess proves wrong.
 fn simulate_process_with_sentinel_retry(
-    world: &ContainerContext,
-    prepared: &PodAfterInit,
+    context: &ContainerContext,
+    after_init: &PodAfterInit,
     container_at: &Pointer,
 ) -> ContainerProcess {
-    let process = entrypoint::simulate_entrypoint(world, &prepared.volumes, container_at);
+    let process = entrypoint::simulate_entrypoint(context, &after_init.volumes, container_at);
     let keeps_files = process.starts_sentinel();
-    if keeps_files == world.ignores_files_of_earlier_starts {
+    if keeps_files == context.ignores_files_of_earlier_starts {
         return process;
     }
     entrypoint::simulate_entrypoint(
-        &ContainerContext { ignores_files_of_earlier_starts: keeps_files, ..*world },
-        &prepared.volumes,
+        &ContainerContext { ignores_files_of_earlier_starts: keeps_files, ..*context },
+        &after_init.volumes,
         container_at,
     )
 }

@@ -53,7 +53,8 @@ impl ContainerMounts<'_> {
         .then_some(true)
     }
 
-    /// Returns true if `path` is in a folder that the image provides for the server.
+    /// Returns true if `path` is in the image's working directory, or in a folder of the image that starts empty. The
+    /// server is taken to be able to write to both.
     fn is_in_image_folder_for_server(&self, path: &str, images: &dyn ImageKnowledge) -> bool {
         let directory = images.default_working_directory(text_at(self.container, "/image"));
         directory.is_some_and(|folder| is_in_folder(path, folder))
@@ -67,7 +68,7 @@ impl ContainerMounts<'_> {
         let Some(source) = source.filter(|source| !source.is_null()) else { return true };
         let item = array_at(source, "/items").iter().find(|item| text_at(item, "/path") == inner);
         let mode = item.and_then(|item| json_member(item, "mode")).or_else(|| json_member(source, "defaultMode"));
-        // The default mode is 0644, which is not executable.
+        // Without `mode` or `defaultMode`, a ConfigMap's file has mode 0644, which is not executable.
         mode.and_then(Value::as_i64).is_some_and(|mode| mode & EXECUTABLE != 0)
     }
 }

@@ -21,7 +21,7 @@ pub(super) const WORK_OF_FIELD: usize = 32;
 /// The work charged to the budget for finding an object in the inventory.
 pub(super) const WORK_OF_LOOKUP: usize = 500;
 
-/// The size in bytes up to which a text is copied on each read instead of being cached.
+/// The size in bytes up to which a string from a manifest is copied for each script that reads it, and not cached.
 const MAX_UNCACHED_TEXT_BYTES: usize = 256;
 
 /// A Pod template with the inventory, budget and caches that the analyses of all its containers share.
@@ -30,11 +30,11 @@ pub(crate) struct PodContext<'a> {
     pub(crate) object: &'a Value,
     pub(crate) namespace: &'a str,
     pub(crate) template: &'a Value,
-    /// The template's path in the object.
+    /// The JSON pointer to the Pod template in the workload object.
     pub(crate) template_at: Pointer,
     /// The volumes of the template, by name.
     pub(crate) volumes: BTreeMap<&'a str, &'a Value>,
-    /// The indices of the object's claim templates, by name.
+    /// The position of each claim template in `spec.volumeClaimTemplates`, by name.
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The other known objects. Each look-up is recorded as a dependency of the model.
     pub(crate) inventory: &'a LookupRecorder<'a>,
@@ -42,11 +42,14 @@ pub(crate) struct PodContext<'a> {
     pub(super) script_cache: Option<&'a ScriptCache>,
     /// The work and memory budget for building this model.
     pub(crate) meter: Meter,
-    /// The assumptions used so far for this model, if assumptions are allowed.
+    /// The record of the assumptions (such as that this is the Pod's first start) made for this model, if any are
+    /// allowed.
     pub(crate) assumptions: AssumptionTracker,
-    /// True if a projected Secret hides every file of the sources before it, as it does under rulesets before 0.7.
+    /// True if a Secret in a projected volume makes every file of the earlier sources unknown, as under rulesets before
+    /// 0.7.
     pub(crate) secrets_hide_volumes: bool,
-    /// The long texts that were already read, keyed by memory address, since containers share files.
+    /// A cache of the long strings already converted for the shell interpreter, keyed by memory address, since
+    /// containers share files.
     texts: RefCell<HashMap<*const u8, PartialText>>,
     /// The simulated effects of each sidecar, keyed by its memory address; `None` if its script exceeds the budget.
     pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<CommandEffects>>>>,
@@ -66,7 +69,8 @@ impl<'a> PodContext<'a> {
         }
         let template_at = Pointer::new(kind.template?);
         let template = template_at.find(object)?;
-        // Reversed, so that the first of each name stays.
+        // The lists are reversed before they are collected into maps, so that the first entry wins among duplicate
+        // names.
         let volumes = array_at(template, "/spec/volumes").iter().rev();
         let claims = array_at(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
         Some(Self {
@@ -86,7 +90,7 @@ impl<'a> PodContext<'a> {
         })
     }
 
-    /// Returns a copy for a second analysis, which uses `assumptions` and has its own budget.
+    /// Returns a copy of this context for analysing the Pod again, with `assumptions`, a fresh budget and empty caches.
     pub(crate) fn with_assumptions(&self, assumptions: AssumptionTracker) -> Self {
         Self {
             template_at: self.template_at.clone(),
@@ -100,8 +104,8 @@ impl<'a> PodContext<'a> {
         }
     }
 
-    /// Returns a copy in which a projected Secret hides the files of earlier sources, as under rulesets before 0.7.
-    /// `None` if the Pod projects no Secret.
+    /// Returns a copy in which a projected Secret makes the files of earlier sources unknown, as under rulesets before
+    /// 0.7. `None` if the Pod projects no Secret, or if that already applies.
     pub(crate) fn with_secrets_hiding_projected_files(&self) -> Option<Self> {
         let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
@@ -111,8 +115,8 @@ impl<'a> PodContext<'a> {
         })
     }
 
-    /// Runs a sidecar's simulation on a separate budget, by [`Meter::run_on_sidecar_budget`]. The texts that it caches are dropped
-    /// afterwards.
+    /// Runs a sidecar's simulation on a budget separate from the Pod's; `None` if it exceeds that budget. The strings
+    /// that it caches are dropped afterwards. See [`Meter::run_on_sidecar_budget`].
     pub(super) fn run_on_sidecar_budget<T>(
         &self,
         run: impl FnOnce() -> T,
@@ -142,7 +146,7 @@ impl<'a> PodContext<'a> {
         false
     }
 
-    /// Lists the containers and native sidecars with their paths. A native sidecar is an init container with
+    /// Lists the containers and native sidecars with their JSON pointers. A native sidecar is an init container with
     /// `restartPolicy: Always`.
     pub(crate) fn list_containers(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
@@ -157,7 +161,7 @@ impl<'a> PodContext<'a> {
         containers
     }
 
-    /// Returns the volume with this name.
+    /// Returns the Pod's volume with this name; `None` if the template has no such volume.
     pub(crate) fn volume_by_name(&self, name: &str) -> Option<&'a Value> {
         self.volumes.get(name).copied()
     }
@@ -167,8 +171,8 @@ impl<'a> PodContext<'a> {
         self.claim_templates.contains_key(name)
     }
 
-    /// Converts a string from an object into the shell interpreter's `Text`, which is unknown if the memory budget is
-    /// spent.
+    /// Converts a string from a manifest into text for the shell interpreter, and caches long strings. The result is
+    /// unknown text if the memory budget is spent.
     pub(crate) fn to_cached_shell_text(&self, text: &'a str) -> PartialText {
         let mut texts = self.texts.borrow_mut();
         if let Some(known) = texts.get(&text.as_ptr()).filter(|known| known.size_in_bytes() == text.len()) {

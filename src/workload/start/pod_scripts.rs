@@ -12,7 +12,7 @@ use crate::shell::sets_only_unchecked_directive;
 
 /// The number of bytes that can be searched for one unit of the work budget.
 pub(super) const BYTES_SEARCHED_PER_WORK: usize = 4;
-/// The fixed work charged to the budget for each search, regardless of the text's length.
+/// The fixed work charged to the budget for each substring search in a script, regardless of the script's length.
 const WORK_OF_SEARCH: usize = 200;
 
 pub(crate) fn read_command_and_args(pod: &PodContext, container: &Value) -> Vec<String> {
@@ -32,7 +32,7 @@ pub(super) fn any_word_contains(command_words: &[String], needle: &str) -> bool 
 }
 
 /// Returns true if a script contains `config set`, in any case and quoting, or a client library's `config_set(` or
-/// `configSet(`.
+/// `configSet(`. A call that sets only a directive which no rule checks is ignored.
 pub(super) fn mentions_config_set(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));

@@ -23,14 +23,15 @@ const MAX_INIT_CONTAINERS: usize = 16;
 pub(crate) struct PodAfterInit {
     /// The files that init containers wrote to the Pod's volumes.
     pub(super) volumes: VolumesAfterInit,
-    /// The container whose scripts are charged to the Pod's own budget.
+    /// The JSON pointer to the container that probably runs the server. Its scripts are charged to the Pod's own
+    /// budget, and the others' to a separate sidecar budget.
     pub(super) main_container: Option<Pointer>,
     /// The built-in knowledge about container images.
     pub(crate) images: &'static dyn ImageKnowledge,
 }
 
 impl PodAfterInit {
-    /// Simulates the init containers in order.
+    /// Simulates a Pod's init containers in order, and returns the resulting state of its volumes.
     pub(crate) fn simulate_init_containers(pod: &PodContext, images: &'static dyn ImageKnowledge) -> Self {
         Self { volumes: simulate_volumes_after_init(pod, images), main_container: guess_server_container(pod), images }
     }
@@ -68,23 +69,23 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
 
 /// Applies one init container's writes to `volumes`. If it can't be simulated, every volume that it can write becomes
 /// unknown.
-fn apply_init_container_to_volumes(world: &ContainerContext, volumes: &mut VolumesAfterInit) {
-    let after = simulate_files_after_init_container(world, volumes);
+fn apply_init_container_to_volumes(context: &ContainerContext, volumes: &mut VolumesAfterInit) {
+    let after = simulate_files_after_init_container(context, volumes);
     let is_unseen = after.as_ref().is_none_or(|files| files.cause_of_unknown_changes().is_some());
     if is_unseen
         && has_config_file_on_volume(&volumes.files)
-        && looks_like_backup_restore(world)
-        && world.try_assume(ModelAssumption::Restore)
+        && looks_like_backup_restore(context)
+        && context.try_assume(ModelAssumption::Restore)
     {
         return;
     }
     let mut files = after.unwrap_or_default();
     files.retain_only_volume_files();
     if is_unseen {
-        let mounts = array_at(world.mounts.container, "/volumeMounts").iter();
+        let mounts = array_at(context.mounts.container, "/volumeMounts").iter();
         let writable = mounts.filter(|mount| json_member(mount, "readOnly") != Some(&Value::Bool(true)));
         let names: Vec<&str> = writable.map(|mount| text_at(mount, "/name")).collect();
-        if world.budget_meter().work(volumes.files.clone_size_in_bytes() * (1 + names.len() / 16)) {
+        if context.budget_meter().work(volumes.files.clone_size_in_bytes() * (1 + names.len() / 16)) {
             files.restore_unmounted_volumes(&volumes.files, &names);
             volumes.with_unknown_content.extend(names.into_iter().map(str::to_owned));
         }
@@ -94,34 +95,35 @@ fn apply_init_container_to_volumes(world: &ContainerContext, volumes: &mut Volum
 
 /// Returns the files at the end of an init container; `None` if the container can't be simulated.
 fn simulate_files_after_init_container(
-    world: &ContainerContext,
+    context: &ContainerContext,
     volumes: &VolumesAfterInit,
 ) -> Option<CopyOnWrite<ContainerFiles>> {
-    let line = CommandLine::read_expanded(world);
+    let line = CommandLine::read_expanded(context);
     if line.is_handled_by_image_entrypoint() {
         return None;
     }
     let files = volumes.files.clone();
     let mut invocation =
-        ContainerCommand { files, ..ContainerCommand::new(RunMode::Entrypoint, line.words, world.directory) };
-    let mut outcome = world.simulate_command(&invocation).outcome;
-    try_simulate_as_first_start(world, volumes, &mut invocation, &mut outcome);
-    if is_config_unknown_due_to_branches(world, &outcome) {
+        ContainerCommand { files, ..ContainerCommand::new(RunMode::Entrypoint, line.words, context.directory) };
+    let mut outcome = context.simulate_command(&invocation).outcome;
+    try_simulate_as_first_start(context, volumes, &mut invocation, &mut outcome);
+    if is_config_unknown_due_to_branches(context, &outcome) {
         invocation.mode = RunMode::EntrypointWithSeparatePaths;
-        let by_paths = world.budget_meter().run_within_part(|| world.simulate_command(&invocation).outcome);
+        let by_paths = context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome);
         outcome = by_paths
-            .filter(|retried| retried.unfollowed.is_empty() && !is_config_unknown_due_to_branches(world, retried))
+            .filter(|retried| retried.unfollowed.is_empty() && !is_config_unknown_due_to_branches(context, retried))
             .unwrap_or(outcome);
     }
     if outcome.unfollowed.is_empty() { outcome.files } else { None }
 }
 
-/// Returns true if a configuration file that a script creates is unknown because the script's branches were merged.
-fn is_config_unknown_due_to_branches(world: &ContainerContext, outcome: &ScriptOutcome) -> bool {
+/// Returns true if the content of a configuration file that a script creates is unknown because it depends on which
+/// branches the script takes.
+fn is_config_unknown_due_to_branches(context: &ContainerContext, outcome: &ScriptOutcome) -> bool {
     let Some(files) = &outcome.files else { return false };
     let command = StartCommand { files: files.clone(), ..StartCommand::default() };
     list_config_files_created_if_absent(outcome)
-        .any(|path| FilesAtStart { world, start_command: &command }.is_file_unknown_due_to_branches(path))
+        .any(|path| FilesAtStart { world: context, start_command: &command }.is_file_unknown_due_to_branches(path))
 }
 
 fn has_config_file_on_volume(files: &ContainerFiles) -> bool {
@@ -129,9 +131,9 @@ fn has_config_file_on_volume(files: &ContainerFiles) -> bool {
 }
 
 /// Returns true if a container's command and scripts name a snapshot or an append-only file, and no configuration.
-fn looks_like_backup_restore(world: &ContainerContext) -> bool {
-    let pod = world.mounts.pod;
-    let command_words = read_command_and_args(pod, world.mounts.container);
+fn looks_like_backup_restore(context: &ContainerContext) -> bool {
+    let pod = context.mounts.pod;
+    let command_words = read_command_and_args(pod, context.mounts.container);
     let mut texts: Vec<&str> = command_words.iter().map(String::as_str).collect();
     texts.extend(find_scripts_called_by(pod, &command_words).into_iter().map(|(_, script)| script));
     any_text_contains_any(&texts, &[".rdb", ".aof", "appendonlydir"])

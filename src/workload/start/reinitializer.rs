@@ -35,7 +35,8 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
             return false;
         }
     }
-    // If no container names a server, this container may start one under a name that no script spells out.
+    // If no container's command names a server program, this container may be the one that starts it, under a name that
+    // no script spells out. So it must then be simulated.
     let mut containers = array_at(pod.template, "/spec/containers").iter();
     is_repeated
         && containers.any(|other| read_command_and_args(pod, other).iter().any(|word| mentions_server_program(word)))

@@ -11,14 +11,15 @@ use super::transcript::{QueryLog, QueryRecorder};
 use crate::budget::{Cost, estimate_bytes};
 use crate::shell::{CommandEffects, ContainerAtStartup, ContainerCommand};
 
-/// The maximum total size of the cached runs, in bytes.
+/// The maximum total size of the cached script simulations, in bytes.
 const MAX_BYTES: usize = 3 << 20;
 const MAX_RUN_BYTES: usize = 384 << 10;
-/// The maximum number of cached runs. It is small enough for a linear search.
+/// The maximum number of cached script simulations. It is small enough for a linear search.
 const MAX_RUNS: usize = 128;
-/// The maximum number of cached runs that are tried for one command: before and after look-ups, with and without fixes.
+/// The maximum number of cached simulations of one command that are checked for reuse. Four cover its variants: before
+/// and after look-ups, each with and without fixes.
 const MAX_TRIED: usize = 4;
-/// The least work, about twenty shell commands, for which a run is worth caching.
+/// The minimum work, about twenty shell commands, that a script simulation must cost to be worth caching.
 const MIN_WORK: usize = 50_000;
 
 /// A cache of simulated script runs, with the most recently used first.
@@ -26,7 +27,8 @@ const MIN_WORK: usize = 50_000;
 pub(crate) struct ScriptCache(Mutex<VecDeque<Arc<CachedRun>>>);
 
 struct CachedRun {
-    /// Namespaces share no runs, because response times would reveal to one tenant which scripts another tenant runs.
+    /// The namespace of the simulated container. Namespaces share no cache entries, because response times would reveal
+    /// to one tenant which scripts another tenant runs.
     namespace: String,
     invocation: ContainerCommand,
     transcript: QueryLog,
@@ -42,16 +44,16 @@ impl ScriptCache {
         &self,
         namespace: &str,
         invocation: &ContainerCommand,
-        world: &dyn ContainerAtStartup,
+        container: &dyn ContainerAtStartup,
     ) -> CommandEffects {
-        let meter = world.budget_meter();
+        let meter = container.budget_meter();
         for run in self.find_cached_runs(namespace, invocation) {
-            if meter.reuse(run.cost, || run.transcript.has_same_results_in(world)) {
+            if meter.reuse(run.cost, || run.transcript.has_same_results_in(container)) {
                 self.insert_as_most_recent(&run);
                 return run.effects.clone();
             }
         }
-        let transcriber = QueryRecorder::new(world);
+        let transcriber = QueryRecorder::new(container);
         let (effects, cost) = meter.measure(|| invocation.interpret(&transcriber));
         if meter.is_spent() || cost.work < MIN_WORK {
             return effects;

@@ -8,40 +8,40 @@ use std::hash::Hash;
 use crate::budget::{Meter, estimate_bytes};
 use crate::shell::{ContainerAtStartup, KnownCommand, PartialText, PathEntry, TextShape};
 
-/// The maximum size of a query log, in bytes. A larger log is discarded.
+/// The maximum size in bytes of the log of a script's queries about its container. A larger log is discarded.
 const MAX_BYTES: usize = 192 << 10;
 
-/// Repeats one recorded query, and returns true if the result is unchanged.
+/// A closure that repeats one recorded query against a container, and returns true if the result is unchanged.
 type Check = Box<dyn Fn(&dyn ContainerAtStartup) -> bool + Send + Sync>;
 
-/// The queries about its container that one script run made, with their results.
+/// The queries about files and variables that one simulated script made to its container, with their results.
 #[derive(Default)]
 pub(super) struct QueryLog {
     checks: Vec<Check>,
-    /// The estimated memory that the log uses.
+    /// The estimated memory that the query log uses, in bytes.
     pub(super) bytes: usize,
 }
 
 impl QueryLog {
-    /// Returns true if `world` gives the recorded results. The queries are repeated in the script's order and stop at
-    /// the first difference, so they cause no look-up that the script would not cause.
-    pub(super) fn has_same_results_in(&self, world: &dyn ContainerAtStartup) -> bool {
-        self.checks.iter().all(|check| check(world))
+    /// Returns true if `container` gives the recorded results. The queries are repeated in the script's order and stop
+    /// at the first difference, so they cause no look-up that the script would not cause.
+    pub(super) fn has_same_results_in(&self, container: &dyn ContainerAtStartup) -> bool {
+        self.checks.iter().all(|check| check(container))
     }
 }
 
 /// A `ContainerAtStartup` that forwards each query to another `ContainerAtStartup` and records the result.
 pub(super) struct QueryRecorder<'a> {
     world: &'a dyn ContainerAtStartup,
-    /// The queries so far; `None` once the log exceeds `MAX_BYTES`.
+    /// The queries recorded so far, with their results; `None` once the log has exceeded `MAX_BYTES` and was discarded.
     log: RefCell<Option<QueryLog>>,
     /// The arguments that were already recorded, by method name, since scripts repeat their queries.
     recorded_arguments: RefCell<BTreeMap<&'static str, BTreeSet<String>>>,
 }
 
 impl<'a> QueryRecorder<'a> {
-    pub(super) fn new(world: &'a dyn ContainerAtStartup) -> Self {
-        Self { world, log: RefCell::new(Some(QueryLog::default())), recorded_arguments: RefCell::default() }
+    pub(super) fn new(container: &'a dyn ContainerAtStartup) -> Self {
+        Self { world: container, log: RefCell::new(Some(QueryLog::default())), recorded_arguments: RefCell::default() }
     }
 
     /// Returns the recorded queries; `None` if the log grew too large.

@@ -13,9 +13,9 @@ pub(super) struct ContainerUser {
 }
 
 impl ContainerUser {
-    pub(super) fn from_security_context(template: &Value, container: &Value) -> Self {
+    pub(super) fn from_security_context(pod_template: &Value, container: &Value) -> Self {
         let own = json::at(container, "/securityContext/runAsUser").and_then(Value::as_i64);
-        let user = own.or_else(|| json::at(template, "/spec/securityContext/runAsUser").and_then(Value::as_i64));
+        let user = own.or_else(|| json::at(pod_template, "/spec/securityContext/runAsUser").and_then(Value::as_i64));
         let read_only = json::at(container, "/securityContext/readOnlyRootFilesystem");
         Self { non_root_uid: user.filter(|user| *user != 0), has_read_only_root: read_only == Some(&Value::Bool(true)) }
     }

@@ -20,19 +20,20 @@ pub(crate) struct StartCommand {
     /// The program and its arguments, or only the arguments if the image's entrypoint or start script receives them. An
     /// unknown part is shown as `${…}`.
     pub(crate) argv: Vec<String>,
-    /// The missing input, if unknown arguments may follow `argv`.
+    /// The input that is missing to know the arguments after `argv`; `None` if `argv` is complete.
     pub(crate) unknown_arguments: Option<Needs>,
     /// The container's files, as the start scripts left them.
     pub(crate) files: CopyOnWrite<ContainerFiles>,
     /// The files that another process writes while the server starts.
     pub(crate) concurrent_writes: Vec<ConcurrentWrite>,
-    /// The working directory, if known.
+    /// The working directory in which the server starts; `None` if unknown.
     pub(crate) directory: Option<String>,
-    /// The server's standard input, if known.
+    /// The text on the server's standard input; `None` if there is none or it is unknown.
     pub(crate) stdin: Option<String>,
-    /// The script's behaviour after it has started the server.
+    /// The start script's behaviour after it has launched the server.
     pub(crate) after: AfterServerStart,
-    /// The missing input, if the first argument, which names the configuration file, is unknown.
+    /// The input that is missing to know the server's first argument, which names the configuration file; `None` if
+    /// that argument is known or absent.
     pub(crate) unknown_file: Option<Needs>,
     /// True if a start script in the image builds the final command line.
     pub(crate) uses_image_script: bool,
@@ -42,7 +43,7 @@ pub(crate) struct StartCommand {
 #[derive(Debug, Clone)]
 pub(crate) struct ConcurrentWrite {
     pub(crate) path: String,
-    /// The writing process as messages name it, such as `the postStart hook`.
+    /// The process that writes the file, as messages name it, such as `the postStart hook`.
     pub(crate) writer: String,
 }
 
@@ -88,13 +89,13 @@ impl StartCommand {
 /// for the rest. An unknown word directly after an option is taken as that option's value.
 fn render_argv_until_ambiguous(
     words: &[PartialText],
-    conditional_groups: &[(usize, Arc<[PartialText]>)],
-    is_without_program: bool,
+    branch_only_words_by_index: &[(usize, Arc<[PartialText]>)],
+    words_omit_program_name: bool,
 ) -> (Vec<String>, Option<Needs>) {
     let mut argv: Vec<String> = Vec::new();
     for index in 0..=words.len() {
         let word = words.get(index);
-        for (_, group) in conditional_groups.iter().filter(|(before, _)| *before == index) {
+        for (_, group) in branch_only_words_by_index.iter().filter(|(before, _)| *before == index) {
             if let Some(value) = find_required_option_value(group, word, &argv) {
                 argv.push(format_with_placeholders(value));
             } else if !try_append_conditional_options(group, word, &mut argv) {
@@ -108,7 +109,7 @@ fn render_argv_until_ambiguous(
             argv.push(word.as_known_str().unwrap_or_default().to_owned());
             continue;
         };
-        let is_file = index == usize::from(!is_without_program);
+        let is_file = index == usize::from(!words_omit_program_name);
         let is_value = argv.last().is_some_and(|last| last.starts_with("--") && last.len() > 2 && !last.contains(' '));
         let starts_known = !word.known_prefix().is_empty() && !word.known_prefix().starts_with('-');
         let is_one_word = word.overall_shape() <= TextShape::Field
@@ -122,8 +123,8 @@ fn render_argv_until_ambiguous(
     (argv, None)
 }
 
-/// Returns a conditional word as certain if the preceding option lacks a value without it, since no server would start
-/// then.
+/// Returns a word that a script passes only on some branches, if the preceding option lacks a value without it. No
+/// server would start then, so the word counts as always present. `None` otherwise.
 fn find_required_option_value<'t>(
     conditional_words: &'t [PartialText],
     next_word: Option<&PartialText>,
@@ -203,7 +204,8 @@ impl FilesAtStart<'_, '_, '_> {
     /// Reads a file for the redis.conf parser. The error names the missing input.
     fn read_config_file(&self, path: &str) -> Result<FileSeen, Needs> {
         match self.look_up_path(path) {
-            // The budget is charged twice, because the text is copied again when it is joined with other files.
+            // The file's size is charged to the memory budget twice, because its text is copied again when it is joined
+            // with other files.
             PathEntry::File(content) if !self.world.budget_meter().lend(2 * content.size_in_bytes()) => {
                 Err(Needs::Budget)
             }
@@ -216,8 +218,8 @@ impl FilesAtStart<'_, '_, '_> {
         }
     }
 
-    /// Returns the known directives of a file in the image, unless a mount hides the file or a script has changed it.
-    /// Simulated scripts never see this summary.
+    /// Returns the known directives of a configuration file that ships in the image; `None` if it is unknown, hidden by
+    /// a mount or changed by a script. Only the redis.conf parser gets this text, never a simulated script.
     fn read_config_bundled_in_image(&self, path: &str) -> Option<FileSeen> {
         let ContainerContext { images, mounts, .. } = self.world;
         let directives = images.directives_of_bundled_config(text_at(mounts.container, "/image"), path)?;
@@ -280,20 +282,20 @@ impl redis::Files for FilesAtStart<'_, '_, '_> {
 
 /// Renders a file for the redis.conf parser. An unknown value, and the value of a line that only some branches write,
 /// become `${…}`. Returns the missing input if it is uncertain which directives the file contains.
-fn render_config_with_placeholders(content: &FileContent, world: &ContainerContext) -> Result<String, Needs> {
+fn render_config_with_placeholders(content: &FileContent, context: &ContainerContext) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
     let mut follows_uncertain = false;
     for (at, part) in content.segments().iter().enumerate() {
-        // Conditional text must consist of whole lines. Otherwise it is unclear which line the adjoining text belongs
-        // to.
+        // Text that only some branches of the script write must consist of whole lines. Otherwise it is unclear which
+        // line the adjoining text belongs to.
         let begins_line = at == 0 || part.text.known_prefix().starts_with('\n');
         if !begins_line && (follows_uncertain || !part.is_certain) {
             return Err(NEEDS);
         }
         follows_uncertain = !part.is_certain;
         if part.is_certain {
-            append_unconditional_text(&part.text, &mut text, world)?;
+            append_unconditional_text(&part.text, &mut text, context)?;
             continue;
         }
         for line in part.text.split_before_line_breaks().ok_or(NEEDS)? {
@@ -303,7 +305,11 @@ fn render_config_with_placeholders(content: &FileContent, world: &ContainerConte
     Ok(text)
 }
 
-fn append_unconditional_text(part: &PartialText, rendered: &mut String, world: &ContainerContext) -> Result<(), Needs> {
+fn append_unconditional_text(
+    part: &PartialText,
+    rendered: &mut String,
+    context: &ContainerContext,
+) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
             TextPiece::Known(known) => rendered.push_str(known),
@@ -311,7 +317,7 @@ fn append_unconditional_text(part: &PartialText, rendered: &mut String, world: &
                 let line = rendered.rsplit('\n').next().unwrap_or_default();
                 let names_directive = line.trim_start().contains([' ', '\t']);
                 if !names_directive
-                    || (unknown.shape.may_contain_line_break() && !world.assumes_value_has_no_line_break(line))
+                    || (unknown.shape.may_contain_line_break() && !context.assumes_value_has_no_line_break(line))
                 {
                     return Err(unknown.needs.clone());
                 }

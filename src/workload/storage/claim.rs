@@ -14,7 +14,8 @@ const MAX_MODES: usize = 8;
 pub struct Claim {
     /// The object that declares the claim: the claim itself, or the workload that has its template.
     pub object: ObjectRef,
-    /// The requested storage, or a bound claim's capacity if that is larger. The amount's path points into `object`.
+    /// The requested storage, or a bound claim's capacity if that is larger; `None` if neither is a valid quantity. The
+    /// amount's JSON pointer refers to `object`.
     pub storage: Option<Amount>,
     /// The access modes as written: `ReadWriteOnce`, `ReadWriteOncePod`, `ReadWriteMany` or `ReadOnlyMany`.
     pub access_modes: Vec<String>,

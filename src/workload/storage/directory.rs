@@ -40,7 +40,8 @@ pub(super) fn read_data_directory(startup: &Startup, reading: &ConfigReading) ->
     Fact::Unknown(Needs::thing("the directory in which image {} starts its server").with(image))
 }
 
-/// Returns the server's working directory at startup, if all start commands have the same.
+/// Returns the server's working directory at startup; `None` if it is unknown or differs between the possible start
+/// commands.
 fn common_working_directory(startup: &Startup) -> Option<String> {
     let mut directories = startup.process.start_commands.iter().map(|command| &command.directory);
     let first = directories.next()?.clone()?;

@@ -21,15 +21,16 @@ pub struct Storage {
     /// The volume that contains the directory. Unset if the data is on no volume, and so is lost when the container
     /// restarts. If the container mounts no data volume, this is unset even if the directory is unknown.
     pub volume: Fact<Volume>,
-    /// The mounts of persistent claims that go unused because the directory is on no volume. Other volumes are not
-    /// listed, since they may serve other purposes, such as the node's time zone or a secrets driver.
+    /// The JSON pointers to the mounts of persistent claims that go unused because the data directory is on no volume.
+    /// Other volumes are not listed, since they may serve other purposes, such as the node's time zone or a secrets
+    /// driver.
     pub missed: Vec<Pointer>,
-    /// The reason why the server can't write to the directory, if any.
+    /// The reason why the server can't write to its data directory; `None` if no reason is known.
     pub obstacle: Option<Obstacle>,
 }
 
 impl Storage {
-    /// Returns the missing input, if the volume or its claim is unknown.
+    /// Returns the input that is missing to know the data volume or its claim; `None` if nothing is missing.
     #[must_use]
     pub fn needs(&self) -> Option<&Needs> {
         match &self.volume {
@@ -58,7 +59,7 @@ impl Storage {
 pub struct Volume {
     /// The volume's name in the Pod template.
     pub name: String,
-    /// The path of the container's `volumeMounts` entry.
+    /// The JSON pointer to the container's `volumeMounts` entry for this volume.
     pub mount: Pointer,
     /// The folder within the volume that the server writes to, without leading or trailing slashes.
     pub folder: String,
@@ -71,7 +72,8 @@ pub struct Volume {
 /// The type of a volume.
 #[derive(Debug, Clone)]
 pub enum VolumeSource {
-    /// A StatefulSet's claim template. Contains the smallest existing claim that is known, else the template.
+    /// A volume from a StatefulSet's claim template. Contains the smallest known claim created from it, else the
+    /// template.
     ClaimTemplate(Claim),
     /// A PersistentVolumeClaim that the volume refers to by name.
     Claim(String, Fact<Claim>),
@@ -81,9 +83,9 @@ pub enum VolumeSource {
     EmptyDir,
     /// An emptyDir with `medium: Memory`, whose content counts against the containers' memory limits.
     Memory,
-    /// A directory of the node.
+    /// A `hostPath` volume: a directory of the node.
     HostPath,
-    /// Any other kind.
+    /// A volume of any other type, such as NFS or CSI.
     Other,
 }
 

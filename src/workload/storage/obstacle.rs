@@ -11,10 +11,10 @@ use crate::workload::start::Startup;
 /// The reason why a server can't write to its data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The directory is on a mount that is read-only.
+    /// The server's data directory is on a read-only mount.
     ReadOnlyMount,
-    /// The directory is in the container's root file system, which is read-only. Some runtimes still mount a writable
-    /// volume at a path that the image declares as a `VOLUME`.
+    /// The data directory is in the container's root file system, which is read-only. Some runtimes still mount a
+    /// writable volume at a path that the image declares as a `VOLUME`.
     ReadOnlyRoot,
     /// The server runs as a non-root user, a new volume belongs to root, and the manifest does not change the owner.
     /// Some storage drivers create world-writable volumes, on which the server still works.

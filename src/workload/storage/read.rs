@@ -36,7 +36,8 @@ pub(crate) fn read_data_storage(startup: &Startup, reading: &ConfigReading) -> S
         Fact::Unknown(needs) => Fact::Unknown(needs.clone()),
     };
     if directory.is_unknown() {
-        // Request the claims now, with the object that the directory depends on, to save a round of look-ups.
+        // The data directory depends on an object that is not fetched yet. Look up the mounted claims now, so that they
+        // are fetched in the same round of look-ups.
         for (_, name) in &mounts {
             drop(volumes.read_volume_source(name));
         }
@@ -73,7 +74,7 @@ fn find_unknown_file_changes<'s>(startup: &'s Startup) -> Option<&'s Needs> {
     startup.process.start_commands.iter().find_map(|command| command.files.cause_of_unknown_changes())
 }
 
-/// Lists the mounts that a server could write its data set to, each as its path in the object and its volume's name.
+/// Lists the mounts that a server could write its data set to, each as its JSON pointer and its volume's name.
 fn list_writable_data_mounts<'a>(startup: &Startup<'a>, volumes: &VolumeReader) -> Vec<(Pointer, &'a str)> {
     let mut mounts = Vec::new();
     for (index, mount) in array_at(startup.container, "/volumeMounts").iter().enumerate() {

@@ -20,7 +20,7 @@ pub(super) struct VolumeReader<'a> {
 }
 
 impl VolumeReader<'_> {
-    /// Returns true if a server could write its data set to this volume. Volumes built from API objects are read-only.
+    /// Returns true unless the volume is a ConfigMap, Secret, projected or downward API volume, which are read-only.
     pub(super) fn can_store_data(&self, volume_name: &str) -> bool {
         const READ_ONLY: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
         let volume = self.startup.pod.volume_by_name(volume_name);
@@ -50,8 +50,8 @@ impl VolumeReader<'_> {
         }
     }
 
-    /// Returns the path and value of the StatefulSet's claim template with this name. It overrides a volume of the same
-    /// name.
+    /// Returns the JSON pointer and value of the StatefulSet's claim template with this name, which overrides a volume
+    /// of the same name; `None` if there is none.
     fn find_claim_template(&self, name: &str) -> Option<(Pointer, &Value)> {
         let templates = array_at(self.startup.pod.object, "/spec/volumeClaimTemplates");
         let index = *self.startup.pod.claim_templates.get(name)?;

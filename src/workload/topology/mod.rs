@@ -24,7 +24,8 @@ pub enum Topology {
 }
 
 impl Topology {
-    /// Returns the topology with the highest precedence: Cluster, then Sentinel, replication and standalone.
+    /// Returns the first of Cluster, Sentinel, replication and standalone that is among `topologies`; `None` if none
+    /// is.
     pub(crate) fn pick_highest_precedence(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
@@ -48,9 +49,9 @@ impl Topology {
 /// The strategy by which a Deployment replaces its Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strategy {
-    /// The old Pods are gone before new ones start.
+    /// The Deployment deletes all old Pods before it starts new ones.
     Recreate,
-    /// Old and new Pods overlap. This is the default.
+    /// The Deployment replaces its Pods gradually, so old and new Pods overlap. This is the default.
     Rolling {
         /// True if a new Pod starts before an old Pod is stopped, that is, if `maxSurge` (25% by default) is above 0.
         surges: bool,
@@ -63,7 +64,7 @@ pub struct Sentinels {
     /// The number of Sentinels: replicas times Sentinel containers. `None` if the number of Pods is unknown, as for a
     /// bare Pod, a DaemonSet or an invalid `spec.replicas`.
     pub count: Option<u64>,
-    /// The effective quorum for the first monitored master, with its place.
+    /// The quorum in the `sentinel monitor` line of the first monitored master, with the place where it is written.
     pub quorum: Fact<Setting<u64>>,
     /// The monitored masters that the Sentinels' configuration names explicitly.
     pub masters: Vec<WatchedMaster>,
@@ -74,7 +75,7 @@ pub struct Sentinels {
 pub struct WatchedMaster {
     /// The master's name in `sentinel monitor`.
     pub name: String,
-    /// The master's host.
+    /// The master's host name or IP address, as written in `sentinel monitor`.
     pub host: String,
     /// The number of Sentinels that have to agree that the master is down.
     pub quorum: Setting<u64>,
@@ -86,7 +87,8 @@ pub struct WatchedMaster {
 }
 
 impl Sentinels {
-    /// Returns the number of Sentinels known to monitor `master`. More may exist elsewhere, or be created later.
+    /// Returns the number of Sentinels known to monitor `master`; `None` if a Pod count is unknown. More may exist
+    /// elsewhere, or be created later.
     #[must_use]
     pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
         // The Sentinels listed in the configuration may be those of the other workloads, so the two counts are not
@@ -94,7 +96,7 @@ impl Sentinels {
         Some(self.count?.saturating_add(master.other_sentinels_in_config.max(master.sentinels_in_other_workloads?)))
     }
 
-    /// Returns the smallest number of Sentinels known to monitor any one master.
+    /// Returns the smallest number of Sentinels known to monitor any one master; `None` if a Pod count is unknown.
     #[must_use]
     pub fn known(&self) -> Option<u64> {
         if self.masters.is_empty() {

@@ -26,19 +26,19 @@ pub(crate) fn read_server_topology(startup: &Startup, reading: &ConfigReading) -
     }
 }
 
-fn replicaof_names_master(applied: &Applied) -> bool {
-    !is_replicaof_no_one(applied.words.iter().map(|word| word.text().unwrap_or_default()))
+fn replicaof_names_master(replicaof_directive: &Applied) -> bool {
+    !is_replicaof_no_one(replicaof_directive.words.iter().map(|word| word.text().unwrap_or_default()))
 }
 
 /// Returns true if the last `--replicaof` of a command line names a master.
 fn has_replicaof_option_with_master(argv: &[String]) -> bool {
     let is_option = |word: &String| ["--replicaof", "--slaveof"].iter().any(|name| word.eq_ignore_ascii_case(name));
     let Some(at) = argv.iter().rposition(is_option) else { return false };
-    // The server splits a single value, as in `--replicaof "no one"`.
+    // Redis splits a single argument at its spaces, as in `--replicaof "no one"`, so the same is done here.
     !is_replicaof_no_one(argv.iter().skip(at + 1).flat_map(|word| word.split_ascii_whitespace()))
 }
 
-/// Returns true for the values of `replicaof` that make a server a master.
+/// Returns true if the arguments of `replicaof` are `no one`, which makes the server a master.
 fn is_replicaof_no_one<'w>(mut words: impl Iterator<Item = &'w str>) -> bool {
     ["no", "one"].iter().all(|expected| words.next().is_some_and(|word| word.eq_ignore_ascii_case(expected)))
 }
@@ -47,8 +47,8 @@ fn enables_cluster_mode(config: &ExecutionPathConfig) -> bool {
     config.loaded.last("cluster-enabled").is_some_and(is_set_to_yes)
 }
 
-fn is_set_to_yes(applied: &Applied) -> bool {
-    applied.words.first().and_then(|word| word.text()).is_some_and(|word| word.eq_ignore_ascii_case("yes"))
+fn is_set_to_yes(directive: &Applied) -> bool {
+    directive.words.first().and_then(|word| word.text()).is_some_and(|word| word.eq_ignore_ascii_case("yes"))
 }
 
 /// The maximum number of masters that are read from one Sentinel configuration. No real setup has this many.

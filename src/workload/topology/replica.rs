@@ -83,6 +83,7 @@ fn may_be_pod_dns_name(host: &str, service: &str) -> bool {
 }
 
 fn may_contain_placeholder(dns_label: &str) -> bool {
-    // The host was split at dots, so a label may contain only part of a placeholder.
+    // A DNS label results from splitting a host at dots, so it may contain only the opening of a placeholder such as
+    // `{{ .Values.x }}`.
     has_placeholder(dns_label.as_bytes()) || dns_label.contains(['{', '<', '$'])
 }

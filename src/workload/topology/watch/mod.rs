@@ -13,19 +13,21 @@ use crate::workload::model::Workload;
 use crate::workload::role::Role;
 use crate::workload::unknown::list_unknown_facts;
 
-/// The most Sentinel workloads that are counted for one master. From three Sentinels on, none is missing.
+/// The maximum number of Sentinel workloads that are counted for one master. Counting more is pointless, since three
+/// Sentinels already suffice.
 const MAX_WORKLOADS_PER_MASTER: usize = 16;
-/// The most Sentinel workloads of a namespace that are compared with a workload that has too few Sentinels.
+/// The maximum number of a namespace's Sentinel workloads that are searched for more Sentinels of a master that has too
+/// few.
 const MAX_COMPARED_WORKLOADS: usize = 256;
 /// The fewest Sentinels that can still fail over after one of them is lost.
 const MIN_SENTINELS: u64 = 3;
-/// The master name that [`Ties::fellows`] uses if the configuration that names the master can't be read.
+/// The placeholder for a master's name in [`Ties::fellows`], used if the Sentinels' configuration can't be read.
 const UNSEEN_MASTER: &str = "";
 
-/// The links between a workload and the Sentinels that run in other workloads.
+/// The Sentinels of other workloads that monitor a workload's servers, or monitor the same master as its own Sentinels.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ties {
-    /// The other workload whose Sentinels monitor this workload's servers.
+    /// The other workload whose Sentinels monitor this workload's servers; `None` if none is known.
     pub watched_by: Option<ObjectRef>,
     /// For each master name, the number of Sentinels in other workloads that monitor that master too, if there are any.
     /// The number is `None` if such a workload has an unknown Pod count, or if undetected Sentinels may exist.
@@ -59,7 +61,8 @@ impl Workload {
         self.sentinels.is_some() && self.peer().has_too_few_sentinels(0)
     }
 
-    /// Copies the links to other workloads' Sentinels from an earlier model of the same workload.
+    /// Returns this model with the facts about other workloads' Sentinels (which monitor it, and how many share its
+    /// masters) copied from an earlier model of the same workload.
     #[must_use]
     pub fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
@@ -72,7 +75,8 @@ impl Workload {
         self
     }
 
-    /// Returns the summary of this workload that [`find_ties`] uses to link Sentinels and servers across workloads.
+    /// Returns the summary of this workload's servers and Sentinels from which [`find_ties`] works out which Sentinels
+    /// monitor which servers.
     #[must_use]
     pub fn peer(&self) -> Peer {
         let sentinels_in_pod = self.containers.iter().filter(|container| container.role == Role::Sentinel).count();
@@ -107,10 +111,11 @@ fn raise_count_to_survive_one_loss(count: u64, quorum: u64) -> u64 {
     count.max(quorum.saturating_add(1))
 }
 
-/// The summary of a workload that [`find_ties`] uses to link Sentinels and servers across workloads.
+/// The summary of a workload's servers and Sentinels, from which [`find_ties`] works out which Sentinels monitor which
+/// servers.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Peer {
-    /// The name of the workload.
+    /// The kind, namespace and name of the workload.
     pub object: ObjectRef,
     template: Pointer,
     governing_service: Option<String>,
@@ -118,7 +123,8 @@ pub struct Peer {
     /// The number of Sentinels in the workload; `None` if unknown.
     sentinel_count: Option<u64>,
     may_have_sentinels: bool,
-    /// The number of Sentinels that the workload's masters need; 0 if the workload's own Sentinel count is unknown.
+    /// The number of Sentinels needed to keep a quorum after one is lost, at least 3; 0 if the workload's own Sentinel
+    /// count is unknown.
     required_sentinels: u64,
     /// The name and the host of each master that the workload's Sentinels monitor.
     masters: Vec<(String, String)>,
@@ -133,7 +139,8 @@ struct MasterKey<'a> {
     namespace: &'a str,
 }
 
-/// Returns, for each of `peers`, its links to Sentinels in the other workloads. The callbacks take indices of `peers`.
+/// Returns, for each of `peers`, the other workloads' Sentinels that monitor its servers or its masters. The callbacks
+/// take indices of `peers`.
 ///
 /// `answers_to(server, sentinels, host)` returns true if `host`, which the workload `sentinels` monitors, resolves to
 /// the workload `server`; the first such server is used. `is_same_application` returns true if two workloads belong to
@@ -202,7 +209,10 @@ struct MonitoredWorkload {
 }
 
 /// Finds the workloads whose servers are monitored by the Sentinels of another workload.
-fn find_monitored_workloads(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<MonitoredWorkload> {
+fn find_monitored_workloads(
+    peers: &[Peer],
+    host_resolves_to_server: impl Fn(usize, usize, &str) -> bool,
+) -> Vec<MonitoredWorkload> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
         servers.entry(&peer.object.namespace).or_default().push((index, peer));
@@ -213,8 +223,10 @@ fn find_monitored_workloads(peers: &[Peer], answers_to: impl Fn(usize, usize, &s
             let candidates =
                 list_possible_namespaces(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
             let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
-            let first_match =
-                others.map(|(index, _)| *index).filter(|server| answers_to(*server, sentinels, host)).min();
+            let first_match = others
+                .map(|(index, _)| *index)
+                .filter(|server| host_resolves_to_server(*server, sentinels, host))
+                .min();
             watched.extend(first_match.map(|server| MonitoredWorkload { server, sentinels }));
         }
     }
@@ -254,23 +266,23 @@ impl Peer {
         !self.has_servers && !own.is_empty() && named.any(|namespace| namespace != own)
     }
 
-    /// Returns true if the Sentinels of both workloads may monitor the same master, although their hosts aren't known
-    /// to be equal.
-    fn may_share_master(&self, other: &Self) -> bool {
-        if self.masters.is_empty() || other.masters.is_empty() {
+    /// Returns true if the Sentinels of both workloads may monitor the same master under hosts that can't be matched
+    /// exactly: an unknown or loopback host, or different names of one Service.
+    fn may_share_master(&self, other_peer: &Self) -> bool {
+        if self.masters.is_empty() || other_peer.masters.is_empty() {
             return true;
         }
         // Charts compute the master's host at startup. Two releases that each have their own servers and Service are
         // taken to monitor different masters.
         let is_one_release =
-            !self.has_servers || !other.has_servers || self.governing_service == other.governing_service;
+            !self.has_servers || !other_peer.has_servers || self.governing_service == other_peer.governing_service;
         for (name, host) in self.masters.iter().take(MAX_WORKLOADS_PER_MASTER) {
-            for (other_name, other_host) in other.masters.iter().take(MAX_WORKLOADS_PER_MASTER) {
+            for (other_name, other_host) in other_peer.masters.iter().take(MAX_WORKLOADS_PER_MASTER) {
                 let may_be_same_host =
                     if is_loopback_or_placeholder_host(host) || is_loopback_or_placeholder_host(other_host) {
                         is_one_release
                     } else {
-                        self.strip_cluster_dns_suffix(host) != other.strip_cluster_dns_suffix(other_host)
+                        self.strip_cluster_dns_suffix(host) != other_peer.strip_cluster_dns_suffix(other_host)
                             && is_same_service(host, other_host)
                     };
                 if may_be_same_host && may_be_same_master_name(name, other_name) {
@@ -281,8 +293,8 @@ impl Peer {
         false
     }
 
-    /// Returns a key for each monitored master. Sentinels discover each other through the master's address, provided
-    /// that they use the same master name.
+    /// Returns a key for each monitored master whose host is neither loopback nor a placeholder. Sentinels with equal
+    /// keys discover each other, because they use the same address and master name.
     fn monitored_master_keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
         self.masters.iter().filter(|(_, host)| !is_loopback_or_placeholder_host(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
@@ -344,12 +356,12 @@ impl Peer {
         ordinal.is_some_and(|ordinal| !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
-    fn is_selected_by_service(&self, object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
+    fn is_selected_by_service(&self, workload_object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
         let Seen::Found(service) = inventory.service(&self.object.namespace, service_name) else {
             return self.has_governing_service(service_name);
         };
         let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
-        let labels = json::at(object, &format!("{}/metadata/labels", self.template));
+        let labels = json::at(workload_object, &format!("{}/metadata/labels", self.template));
         selector.is_some_and(|selector| {
             !selector.is_empty()
                 && selector.iter().all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value))
@@ -362,8 +374,8 @@ fn may_be_same_master_name(first: &str, second: &str) -> bool {
 }
 
 /// Returns true if two hosts belong to the same Service, as `cart` and `cart-1.cart.shop` do.
-fn is_same_service(first: &str, second: &str) -> bool {
-    first.parse::<IpAddr>().is_err() && service_name_of_host(first) == service_name_of_host(second)
+fn is_same_service(first_host: &str, second_host: &str) -> bool {
+    first_host.parse::<IpAddr>().is_err() && service_name_of_host(first_host) == service_name_of_host(second_host)
 }
 
 fn service_name_of_host(host: &str) -> &str {
