@@ -16,11 +16,13 @@ use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
 use crate::purpose::{ClientEvidence, Purpose, SettingUse};
 
-/// The field of a [client summary](ClientFacts::to_summary_object) that replaces the object's `spec`.
+/// The top-level field that contains a client's facts in the stub object that an audit keeps in place of the client's
+/// workload.
 const SUMMARY_FIELD: &str = "plimsoll.dev/client";
 /// Substrings of a command, image or container name that indicate a backup.
 const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
-/// Substrings of a command that copies a file. Without a copy, `BGSAVE` leaves the snapshot on the same volume.
+/// Substrings which indicate that a command copies a file. A job that runs `BGSAVE` without a copy is no backup, since
+/// the snapshot stays on the same volume.
 const COPY_WORDS: [&str; 6] = ["rdb", "cp ", "tar ", "sync ", "rclone", "restic"];
 /// Lower-case substrings of a setting's name which indicate that the client doesn't write to the host in it.
 const NO_WRITE_WORDS: [&str; 5] = ["no_proxy", "replica", "slave", "readonly", "read_only"];
@@ -41,9 +43,9 @@ pub(crate) enum ClientRole {
     Application,
     Exporter,
     Backup,
-    /// A proxy that keeps its own data in Redis, such as oauth2-proxy.
+    /// The client is a proxy that keeps its own data in Redis, such as oauth2-proxy.
     Gateway,
-    /// A Redis server, a Redis proxy or an admin tool.
+    /// The client is no application, but a Redis server, a Redis proxy, an admin tool or an init container.
     Tool,
 }
 
@@ -70,10 +72,10 @@ pub(crate) struct ClientFacts {
     pub(crate) mentions: Vec<HostMention>,
     /// True if the client's configuration mentions Sentinel.
     pub(crate) knows_sentinel: bool,
-    /// True if a setting contains a master name, which only a client of Sentinel needs.
+    /// True if a setting of the client contains a Sentinel master name, which only a client of Sentinel needs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) names_master: bool,
-    /// The ports that are given in separate settings, such as `REDIS_PORT`.
+    /// The ports that the client's configuration gives apart from any host, in settings such as `REDIS_PORT`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) ports: Vec<u16>,
     /// True if the client workload is scaled to zero.
@@ -93,27 +95,28 @@ pub(crate) struct ClientFacts {
     /// The evidence of the purpose (cache, queue or store) for which the client uses Redis.
     #[serde(default, skip_serializing_if = "ClientEvidence::is_empty")]
     pub(crate) signs: ClientEvidence,
-    /// The Pod labels, Services and upstream hosts of the client, if it is a proxy.
+    /// The Pod labels, Services and upstream hosts of the client if it is a proxy; `None` for any other client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) proxy: Option<Box<Proxy>>,
 }
 
-/// A client workload's name and facts: an element of the list [`Kind::CLIENTS`].
+/// A workload that connects to Redis: its name, and the facts read from its configuration.
 #[derive(Debug)]
 pub(crate) struct NamedClient {
     pub(crate) name: ObjectRef,
     pub(crate) client: ClientFacts,
 }
 
-/// A map from a Service's [`format_service_key`] to the summaries of the clients that name that Service.
+/// A map from a Service's `namespace/name` to the clients that name that Service, each as a stub object with its facts.
 pub(crate) type ClientIndex = BTreeMap<String, Vec<Arc<Value>>>;
 
-/// Returns the key of a Service in a [`ClientIndex`].
+/// Returns `namespace/service`, the key of a Service in a [`ClientIndex`].
 pub(crate) fn format_service_key(namespace: &str, service: &str) -> String {
     format!("{namespace}/{service}")
 }
 
-/// Indexes clients by the Services that they name, also in those of their ConfigMaps that `inventory` has.
+/// Indexes clients by the Services that their configuration names. That includes their ConfigMaps, as far as
+/// `inventory` has them.
 pub(crate) fn index_clients_by_service(
     clients: impl Iterator<Item = NamedClient>,
     inventory: &dyn Inventory,
@@ -136,7 +139,7 @@ pub(crate) fn index_clients_by_service(
 }
 
 impl NamedClient {
-    /// Reads the client facts from a workload, a CronJob, or a summary object that replaces either.
+    /// Reads the client facts from a workload, a CronJob, or the stub object that an audit keeps in place of either.
     pub(crate) fn from_workload_or_summary(object: &Value) -> Self {
         let name = ObjectRef::of(object);
         let client = match object.get(SUMMARY_FIELD) {
@@ -157,19 +160,20 @@ impl NamedClient {
 }
 
 impl ClientFacts {
-    /// Returns an object with only the name and this client's facts, which an audit keeps in place of the workload.
+    /// Returns a stub object with only the workload's name and these facts, which an audit keeps in place of the
+    /// workload.
     pub(crate) fn to_summary_object(&self, name: &ObjectRef) -> Value {
         let metadata = json!({"name": name.name, "namespace": name.namespace});
         json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY_FIELD: self})
     }
 
-    /// Returns true for an object that [`ClientFacts::to_summary_object`] made.
+    /// Returns true for a stub object that contains a client's facts in place of a workload's `spec`.
     pub(crate) fn is_summary_object(object: &Value) -> bool {
         object.get(SUMMARY_FIELD).is_some()
     }
 
-    /// Reads a GitOps Helm release as a client of the queues and stores that its values name, because its chart may not
-    /// be available.
+    /// Reads the Redis hosts that a GitOps Helm release uses as a queue or a store. They are taken from its values,
+    /// because its chart may not be available.
     pub(crate) fn from_helm_release(release: &Value) -> Self {
         let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
         let namespaces = [
@@ -192,7 +196,7 @@ impl ClientFacts {
         client
     }
 
-    /// Scans the Helm values below the dotted `path` for hosts and other client facts.
+    /// Adds the Redis hosts and other client facts found in the Helm value at the dotted `path`, and in its children.
     fn scan_helm_values(&mut self, path: &str, value: &Value, origin: &SettingContext) {
         match value {
             Value::Object(fields) => {
@@ -252,7 +256,8 @@ impl ClientFacts {
                 let role = match guess_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
-                    // An init container that waits for Redis writes nothing.
+                    // An init container that names Redis is taken to wait for it and write nothing, so it is no
+                    // application.
                     _ if field == "initContainers" => ClientRole::Tool,
                     ClientRole::Tool if is_known_application => ClientRole::Gateway,
                     role => role,
@@ -359,7 +364,7 @@ impl ClientFacts {
     }
 }
 
-/// The context in which lines of a client's configuration are read: the container's role and the source object.
+/// The source of lines of a client's configuration: the container's role, the namespace, and the ConfigMap if any.
 struct SettingContext<'a> {
     role: ClientRole,
     namespace: &'a str,

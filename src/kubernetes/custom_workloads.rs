@@ -22,7 +22,8 @@ pub(crate) fn find_deployment_of_argo_rollout(object: &Value) -> Option<ObjectRe
     (text_at(reference, "/kind") == deployment.kind).then_some(deployment)
 }
 
-/// Returns the Argo Rollout whose `workloadRef` names this Deployment, if the Deployment is scaled to zero.
+/// Returns the Argo Rollout whose `workloadRef` names this Deployment; `None` if there is none, or if the Deployment is
+/// not scaled to zero.
 pub(crate) fn find_argo_rollout_of_deployment<'a>(workload: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
     if text_at(workload, "/kind") != "Deployment" || json::at(workload, "/spec/replicas")?.as_u64() != Some(0) {
         return None;

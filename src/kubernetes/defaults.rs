@@ -5,7 +5,8 @@ use serde_json::{Map, Value};
 use super::fields::{scalar_to_string, text_at};
 use super::quantity::Quantity;
 
-/// The `rollingUpdate` of a StatefulSet or DaemonSet has different defaults from a Deployment's.
+/// The name under which `DEFAULTS` lists the `rollingUpdate` of a StatefulSet or DaemonSet, whose defaults differ from
+/// a Deployment's.
 const ROLLING_UPDATE_OF_SET: &str = "updateStrategy.rollingUpdate";
 
 /// The API server's defaults for workloads, claims and Services, as (parent field or `*` for any, field, value).
@@ -138,7 +139,8 @@ fn is_null_or_empty_field(key: &str, value: &Value) -> bool {
     }
 }
 
-/// Returns true if the field `key` of `parent` has the value that the API server would fill in anyway.
+/// Returns true if the field `key` of `parent` has the value that the API server would fill in anyway, or is ignored in
+/// comparisons, as `status` is.
 fn has_default_value(parent_name: &str, key: &str, parent: &Value) -> bool {
     let value = &parent[key];
     match (parent_name, key) {

@@ -13,7 +13,7 @@ pub(crate) fn list_differing_fields(old: &Value, new: &Value) -> Vec<Pointer> {
     places
 }
 
-fn collect_differing_fields(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
+fn collect_differing_fields(differing_pointers: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
     match (old, new) {
         _ if old == new => {}
         (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
@@ -21,14 +21,14 @@ fn collect_differing_fields(places: &mut Vec<Pointer>, at: Pointer, old: &Value,
             let mut seen = BTreeSet::new();
             for (key, _) in fields.filter(|(key, _)| seen.insert(*key)) {
                 let [old, new] = [old, new].map(|map| map.get(key).unwrap_or(&Value::Null));
-                collect_differing_fields(places, at.key(key), old, new);
+                collect_differing_fields(differing_pointers, at.key(key), old, new);
             }
         }
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
             for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                collect_differing_fields(places, at.key(index), old, new);
+                collect_differing_fields(differing_pointers, at.key(index), old, new);
             }
         }
-        _ => places.push(at),
+        _ => differing_pointers.push(at),
     }
 }

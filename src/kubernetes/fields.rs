@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::json::{at, get};
 
-/// Returns the value under `key` in a JSON object.
+/// Returns the value under `key` in a JSON object; `None` if the key is absent or `value` is no object.
 pub(crate) fn json_member<'a>(value: &'a Value, key: &str) -> Option<&'a Value> {
     get(value.as_object()?, key)
 }

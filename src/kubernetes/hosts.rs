@@ -63,8 +63,8 @@ pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHo
             }
         }
     }
-    // If the line has a `HOST:PORT`, a bare name beside it is only the proxy's alias, so bare names are just a
-    // fallback.
+    // Host names without a port are searched only if the line has no `HOST:PORT`, because a bare name beside one is
+    // just the proxy's alias for it.
     if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), namespace) } else { hosts }
 }
 

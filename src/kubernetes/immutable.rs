@@ -33,7 +33,8 @@ pub(crate) enum RefusalCause {
     /// The field is immutable, but the cluster may already have filled in the new value, such as its default storage
     /// class.
     ChosenByCluster,
-    /// The stored object has a default `rollingUpdate` that no apply removes, and the new strategy allows none.
+    /// The stored object has a `rollingUpdate` that the API server filled in and no apply removes, and the new strategy
+    /// type forbids it.
     StoredDefault,
     /// The stored object has a default `rollingUpdate` that the new strategy forbids, and server-side apply keeps it.
     StoredDefaultOnServerSide,
@@ -87,8 +88,8 @@ fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
     refused
 }
 
-/// Normalizes an object as the API server does before comparing. In a `volumeClaimTemplates` entry, the namespace and
-/// an empty selector are significant.
+/// Normalizes an object as the API server does before it compares an immutable field. Defaults and empty fields are
+/// dropped, except a claim template's namespace and empty selector.
 fn normalize_for_comparison(object: &Value) -> Value {
     let mut normal = strip_api_server_defaults(object);
     default_selector_to_pod_labels(&mut normal);
@@ -166,15 +167,15 @@ fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
     }
 }
 
-/// Returns true if a change is an exception that an otherwise immutable field allows. `changed_at` is relative to
-/// `field`.
+/// Returns true if the API server permits this change to an otherwise immutable field, such as growing a claim.
+/// `changed_at` is relative to `field`.
 fn is_permitted_change_to_immutable_field(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     let types = [old, new].map(|service| text_at(service, "/spec/type"));
     match field {
         CLAIM_SIZE => claim_storage_request(new) >= claim_storage_request(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
-        // The API server keeps the stored `clusterIP` if an update omits it, and a Service that stays headless can't be
-        // exposed.
+        // An update may omit `clusterIP`, since the API server keeps the stored value. But a headless Service then
+        // stays headless, and so can't change to another type.
         "/spec/clusterIP" if text_at(new, field).is_empty() => {
             text_at(old, field) != "None" || matches!(text_at(new, "/spec/type"), "" | "ClusterIP")
         }

@@ -38,8 +38,7 @@ pub(super) fn list_field_conflicts(object: &Value) -> Vec<FieldConflict> {
     }
 }
 
-/// Returns the JSON pointer to a Deployment's or StatefulSet's update strategy, in which only the default type allows
-/// `rollingUpdate`.
+/// Returns the JSON pointer to a Deployment's or StatefulSet's update strategy; `None` for other kinds.
 pub(super) fn update_strategy_pointer(object: &Value) -> Option<&'static str> {
     match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
         ("apps/v1", "Deployment") => Some("/spec/strategy"),

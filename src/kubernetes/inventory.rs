@@ -31,10 +31,11 @@ impl<T> Seen<T> {
 
 /// A read-only store of the other objects that a workload refers to, such as ConfigMaps and Services.
 pub trait Inventory {
-    /// Returns the known result of `lookup`. An empty list is `Absent`.
+    /// Returns the objects that the inventory has for `lookup`, without fetching anything. An empty list is `Absent`.
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]>;
 
-    /// Returns the resource budget that all parsing of models shares; `None` if each parse has only its own limit.
+    /// Returns the work and memory budget shared by all models that are built with this inventory; `None` if each model
+    /// has only its own limit.
     fn budget(&self) -> Option<&Budget> {
         None
     }

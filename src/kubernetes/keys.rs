@@ -22,7 +22,8 @@ const PASSIVE_DOMAINS: [&str; 6] = [
 pub(crate) struct DataKeys<'a>(&'a Value);
 
 impl<'a> DataKeys<'a> {
-    /// Looks up a `ConfigMap` or `Secret`; `None` if it is not in the inventory, or if a controller may add keys to it.
+    /// Looks up the keys of a `ConfigMap` or `Secret`; `None` if it is not in the inventory, has no keys, has a
+    /// placeholder in a key, or may get more keys from a controller.
     pub(crate) fn look_up(inventory: &'a dyn Inventory, kind: &str, namespace: &str, name: &str) -> Option<Self> {
         let object = inventory.object(&ObjectRef::new("v1", kind, namespace, name)).found()?;
         let mut annotations = object["metadata"]["annotations"].as_object().into_iter().flatten();

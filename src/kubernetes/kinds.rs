@@ -22,7 +22,7 @@ pub struct Kind {
     pub template: Option<&'static str>,
     /// True if the kind has the `scale` subresource.
     pub scales: bool,
-    /// True if a model or a review lists all objects of this kind in a namespace.
+    /// True if Plimsoll lists all objects of this kind in a namespace when it builds a model or reviews a request.
     pub listed: bool,
 }
 
@@ -31,8 +31,8 @@ pub struct Kind {
 pub enum KindRole {
     /// A workload or an operator's resource, which the admission webhook reviews.
     Workload,
-    /// An object between a workload and its Pods, such as a ReplicaSet. It counts as a workload if it has no
-    /// controller.
+    /// An object between a workload and its Pods, such as a ReplicaSet. It is checked as a workload itself if nothing
+    /// controls it.
     Controller,
     /// A record of the template from which a workload's Pods were created: a `ControllerRevision`.
     Revision,
@@ -169,8 +169,8 @@ impl Kind {
     pub(crate) const PROMETHEUS_RULE: Self =
         Self::new_listed_neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
 
-    /// A pseudo-kind. Listing it with a [Service's key](super::format_service_key) as the namespace returns the clients
-    /// of that Service.
+    /// A pseudo-kind for looking up the clients of a Service. The list look-up passes the Service's `namespace/name` in
+    /// place of a namespace.
     pub(crate) const CLIENTS: Self = Self::new("", "", "clients", KindRole::Surroundings);
 
     /// A pseudo-kind whose list contains the workloads of any kind that may run Redis. Only the file and audit doors
@@ -225,8 +225,8 @@ impl Kind {
     /// A pseudo-kind whose list contains a namespace's Pods, reduced to the fields needed to compute node memory usage.
     pub(crate) const PODS_OF_NAMESPACE: Self = Self::new("v1", "Pod", "pods", KindRole::Surroundings);
 
-    /// A pseudo-kind whose list contains the reduced Pods of one node. A look-up passes the node's name as the
-    /// namespace.
+    /// A pseudo-kind whose list contains the Pods of one node, reduced to the fields needed to compute its memory
+    /// usage. A look-up passes the node's name as the namespace.
     pub(crate) const PODS_OF_NODE: Self = Self { namespaced: false, ..Self::PODS_OF_NAMESPACE };
 
     /// `MutatingWebhookConfiguration`, from which an audit learns which namespaces the webhook covers. `KINDS` omits
@@ -241,7 +241,8 @@ impl Kind {
         )
     };
 
-    /// Creates a kind with the role `Neighbour`, whose objects the rules list in a workload's namespace.
+    /// Creates a kind that is related to workloads, such as `ServiceMonitor`, and whose objects the rules list in a
+    /// workload's namespace.
     const fn new_listed_neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
         Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }
     }
@@ -291,8 +292,8 @@ impl Kind {
         matches!(self.role, KindRole::Workload | KindRole::Controller)
     }
 
-    /// Returns the workload kinds that are listed to find the users of a ConfigMap, Service or claim under review. Each
-    /// has a Pod template.
+    /// Returns the workload kinds with a `spec.template` that admission lists to find which workloads use a changed
+    /// ConfigMap, Service or claim.
     pub fn with_template() -> impl Iterator<Item = &'static Self> {
         Self::workloads().filter(|kind| kind.listed && kind.template == POD_TEMPLATE)
     }
@@ -344,8 +345,8 @@ impl Kind {
         !name.is_empty() && (name == self.short || name == self.plural || name.eq_ignore_ascii_case(self.name))
     }
 
-    /// Returns true for the custom resource of a Redis operator: a workload without a Pod template, which `operators`
-    /// expands.
+    /// Returns true for the custom resource of a Redis operator, such as `RedisFailover`: a workload kind without a Pod
+    /// template.
     pub(crate) fn is_operator_resource(&self) -> bool {
         self.role == KindRole::Workload && self.template.is_none()
     }
@@ -356,7 +357,7 @@ impl Kind {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
     }
 
-    /// Returns true for the kinds of workloads, and for CronJobs.
+    /// Returns true for Pods, for the kinds that have a Pod template, and for CronJobs.
     pub(crate) fn runs_pods(&self) -> bool {
         self.template.is_some() || *self == Self::CRON_JOB
     }

@@ -14,7 +14,8 @@ use crate::budget::Budget;
 pub struct Layered<'a> {
     base: &'a dyn Inventory,
     name: Lookup,
-    /// A list look-up that is answered with only the replacement object.
+    /// A list look-up for which this inventory returns only the replacement object; `None` if all lists come from
+    /// `base`.
     list: Option<Lookup>,
     object: Option<Arc<Value>>,
 }
@@ -32,7 +33,8 @@ impl<'a> Layered<'a> {
         Self { base, name: Lookup::Object(name), list: None, object: None }
     }
 
-    /// Makes the look-up `list` return only the replacement object.
+    /// Returns this inventory changed so that the look-up `list` yields only the replacement object, and not the base
+    /// inventory's list.
     pub(crate) fn with_object_as_only_item_of(self, list: Lookup) -> Self {
         Self { list: Some(list), ..self }
     }

@@ -9,9 +9,9 @@ use super::object::ObjectRef;
 /// A request to read one object or a list of objects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lookup {
-    /// One object by name.
+    /// A look-up of one object by its name.
     Object(ObjectRef),
-    /// All objects of a kind in a namespace.
+    /// A look-up of all objects of a kind in the given namespace.
     All(&'static Kind, String),
     /// The Pods of a namespace that have these labels (sorted by key). The result may be truncated if there are many.
     Pods(String, Vec<(String, String)>),
@@ -21,7 +21,8 @@ impl Lookup {
     /// The namespace value that requests a list across all namespaces. Only the file and audit doors support it.
     pub(crate) const ALL_NAMESPACES: &str = "*";
 
-    /// Returns the list look-ups whose results include the object called `name`.
+    /// Returns the look-ups of lists (by namespace, or across all namespaces) whose results would include the object
+    /// `name`.
     pub(crate) fn list_lookups_containing(name: &ObjectRef) -> Vec<Self> {
         let Some(kind) = Kind::of(name) else { return Vec::new() };
         let mut lists = vec![Self::All(kind, name.namespace.clone())];
@@ -33,7 +34,7 @@ impl Lookup {
         lists
     }
 
-    /// Estimates the bytes of memory that this look-up and the message of its result take.
+    /// Estimates the bytes of memory for storing this look-up, including the message of an unknown result.
     pub(crate) fn estimate_memory_bytes(&self) -> usize {
         let name = if let Self::Object(object) = self { object.name.len() } else { 0 };
         2 * (size_of::<Self>() + self.namespace().len() + name)
@@ -84,8 +85,8 @@ impl Lookup {
     }
 }
 
-fn is_of_kind(name: &ObjectRef, kind: &Kind) -> bool {
-    name.kind == kind.name && name.group() == kind.group()
+fn is_of_kind(object_ref: &ObjectRef, kind: &Kind) -> bool {
+    object_ref.kind == kind.name && object_ref.group() == kind.group()
 }
 
 fn has_labels(object: &Value, labels: &[(String, String)]) -> bool {

@@ -31,7 +31,8 @@ pub(crate) fn may_be_same_namespace(first: &str, second: &str) -> bool {
     first == second || first.is_empty() || second.is_empty()
 }
 
-/// Returns the name of a generated object without the suffix that Kustomize derives from its content.
+/// Returns the name of a generated object without the hash suffix that Kustomize derives from its content; `None` if
+/// the name has no such suffix.
 pub(crate) fn strip_kustomize_hash_suffix(name: &str) -> Option<&str> {
     const HASH_LENGTH: usize = 10;
     let (stem, hash) = name.rsplit_once('-')?;

@@ -130,7 +130,7 @@ impl Pointer {
         self.0.strip_prefix(&other.0).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// Returns the value that this pointer refers to in `object`.
+    /// Returns the value that this pointer refers to in `object`; `None` if there is none.
     #[must_use]
     pub fn find<'a>(&self, object: &'a Value) -> Option<&'a Value> {
         json::at(object, &self.0)
@@ -156,9 +156,9 @@ pub struct Place {
     pub object: ObjectRef,
     /// The JSON pointer to the field in the object.
     pub at: Pointer,
-    /// The 1-based line inside a multi-line string, such as a file in a ConfigMap.
+    /// The 1-based line inside a multi-line string, such as a file in a ConfigMap; `None` if the whole field is meant.
     pub line: Option<u32>,
-    /// The 1-based column inside a line of a multi-line string.
+    /// The 1-based column inside a line of a multi-line string; `None` if no column is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub column: Option<u32>,
 }

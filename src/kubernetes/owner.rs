@@ -20,7 +20,8 @@ pub(crate) fn is_custom_resource_version(api_version: &str) -> bool {
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
-/// Returns the owner that an object's `ownerReferences` mark as its controller, in the object's own namespace.
+/// Returns the owner that an object's `ownerReferences` mark as its controller, in the object's own namespace; `None`
+/// if it has no controller.
 pub(crate) fn find_controller_owner(object: &Value) -> Option<ObjectRef> {
     let owners = array_at(object, "/metadata/ownerReferences");
     let owner = owners.iter().find(|owner| owner.get("controller") == Some(&Value::Bool(true)))?;

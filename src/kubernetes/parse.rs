@@ -21,8 +21,8 @@ pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
     Ok(tree)
 }
 
-/// Deserializes an object inside a larger document, like [`parse_object`]. Use it in place of `Value::deserialize` for
-/// input from tenants.
+/// Deserializes a Kubernetes object inside a larger document, and drops its `metadata.managedFields`. Use it in place
+/// of `Value::deserialize` for input from tenants.
 pub(crate) fn deserialize_object<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
     let mut pending = OpenCollections { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
     TreeSeed { pending: &mut pending, depth: ObjectPosition::Root }.deserialize(deserializer)

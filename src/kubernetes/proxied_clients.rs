@@ -10,8 +10,8 @@ use super::hosts::ServiceHost;
 use super::object::ObjectRef;
 use crate::purpose::{KnownPurpose, Purpose, PurposeEvidence};
 
-/// A client that uses Redis as a queue or a store through a proxy. Use as a cache is no evidence here, since the proxy
-/// may have several servers.
+/// A client that uses Redis as a queue or a store through a proxy. Clients that use Redis as a cache are left out,
+/// since the proxy may send them to another of its servers.
 pub(crate) struct ProxiedClient {
     pub(crate) name: ObjectRef,
     /// The proxy workload that the client connects to.
@@ -33,8 +33,8 @@ impl ProxiedClient {
     }
 }
 
-/// Finds the queue and store clients that reach a server's `services` through proxies. `list_clients` returns the
-/// client summaries for a namespace and a Service name.
+/// Finds the queue and store clients that reach a server's `services` through proxies. `list_clients` takes a namespace
+/// and a Service name, and returns the clients that name that Service.
 pub(crate) fn find_proxied_clients<'a>(
     namespace: &str,
     services: &[impl AsRef<str>],

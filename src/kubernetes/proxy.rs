@@ -16,15 +16,16 @@ const PROXY_WORDS: [&str; 6] = ["proxy", "envoy", "nutcracker", "predixy", "soca
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Proxy {
     pub(crate) pod_labels: Map<String, Value>,
-    /// The Services that select the proxy's Pods. The code that reads the whole namespace fills them in later.
+    /// The names of the Services that select the proxy's Pods. Empty until the code that reads the whole namespace
+    /// fills them in.
     pub(crate) services: Vec<String>,
     /// The hosts that the proxy's configuration names.
     pub(crate) upstreams: BTreeSet<ServiceHost>,
 }
 
 impl Proxy {
-    /// Recognises a proxy by the first container of a Pod template without Redis. Sidecars are ignored, because they
-    /// serve only their own Pod.
+    /// Returns the proxy that a workload without Redis runs, judging by its name and its first container; `None` if it
+    /// is no proxy. Sidecars are ignored, because they serve only their own Pod.
     pub(super) fn detect_in_workload(workload: &Value, template: &Value) -> Option<Self> {
         let container = array_at(template, "/spec/containers").first()?;
         let is_named = contains_proxy_keyword(text_at(workload, "/metadata/name"))

@@ -79,9 +79,9 @@ impl Quantity {
 
 #[derive(Debug, Clone, Copy)]
 enum UnitScale {
-    /// A power of 1024.
+    /// A binary suffix such as `Ki` or `Gi`, as the exponent of its power of 1024.
     Binary(u32),
-    /// A power of ten.
+    /// A decimal suffix such as `m`, `k` or `e3`, as the exponent of its power of ten.
     Decimal(i32),
 }
 
@@ -120,26 +120,26 @@ fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
 
 impl UnitScale {
     /// Converts the number `whole.fraction` with this suffix to units of 10^-9, saturating on overflow.
-    fn scale_to_nanos(self, whole: &str, fraction: &str) -> i128 {
+    fn scale_to_nanos(self, whole_digits: &str, fraction_digits: &str) -> i128 {
         match self {
             Self::Binary(power) => {
                 let factor = 1i128 << (10 * power);
-                if whole.len() > MAX_DIGITS {
+                if whole_digits.len() > MAX_DIGITS {
                     return i128::MAX;
                 }
-                let units = whole.parse::<i128>().unwrap_or(0).saturating_mul(factor).saturating_mul(NANO);
-                if fraction.is_empty() {
+                let units = whole_digits.parse::<i128>().unwrap_or(0).saturating_mul(factor).saturating_mul(NANO);
+                if fraction_digits.is_empty() {
                     return units; // Most quantities have no fraction, and the code below is slow.
                 }
                 // Digits after the 27th are dropped: even in exbibytes they amount to about 10^-9 bytes or less.
-                let kept: String = fraction.chars().take(27).collect();
+                let kept: String = fraction_digits.chars().take(27).collect();
                 let numerator = kept.parse::<i128>().unwrap_or(0);
                 let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
                 units.saturating_add(scale_fraction_to_nanos(numerator, factor, denominator))
             }
             Self::Decimal(power) => multiply_by_power_of_ten(
-                &format!("{whole}{fraction}"),
-                i64::from(power) + 9 - count_fraction_digits(fraction),
+                &format!("{whole_digits}{fraction_digits}"),
+                i64::from(power) + 9 - count_fraction_digits(fraction_digits),
             ),
         }
     }
@@ -151,8 +151,8 @@ fn count_fraction_digits(fraction: &str) -> i64 {
 
 /// Returns `numerator / denominator * factor` in units of 10^-9, rounded up, without intermediate overflow.
 fn scale_fraction_to_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
-    // `factor` is at most 2^60 and `numerator` is below 10^27, so the quotient and the remainder are multiplied
-    // separately.
+    // `factor` is at most 2^60 and `numerator` is below 10^27, so their product could overflow. The quotient and the
+    // remainder are therefore multiplied separately.
     let scaled_whole = numerator / denominator;
     let mut rest = numerator % denominator;
     let mut result = scaled_whole.saturating_mul(factor).saturating_mul(NANO);

@@ -25,8 +25,8 @@ pub(crate) struct RecordedLookups(BTreeMap<Lookup, RecordedResult>);
 #[derive(Debug)]
 struct RecordedResult {
     seen: Seen<Vec<Arc<Value>>>,
-    /// True if the look-up is worth a request to the API server; false if it was only
-    /// [peeked](LookupRecorder::peek_object) at.
+    /// True if the look-up is worth a request to the API server; false if the model uses its result only when the
+    /// inventory already has it.
     is_needed: bool,
 }
 
@@ -43,7 +43,7 @@ impl<'a> LookupRecorder<'a> {
         self.inventory.first(&lookup).found()
     }
 
-    /// Lists the look-ups that were needed so far, sorted and without duplicates.
+    /// Lists the recorded look-ups that are worth a request to the API server, sorted and without duplicates.
     pub(crate) fn list_needed_lookups(&self) -> Vec<Lookup> {
         let recording = self.recording.borrow();
         recording.0.iter().filter(|(_, recorded)| recorded.is_needed).map(|(lookup, _)| lookup.clone()).collect()
@@ -53,12 +53,15 @@ impl<'a> LookupRecorder<'a> {
         self.recording.into_inner()
     }
 
-    fn record_lookup(&self, lookup: &Lookup, is_needed: bool) {
+    fn record_lookup(&self, lookup: &Lookup, is_worth_fetching: bool) {
         let mut recording = self.recording.borrow_mut();
         if let Some(recorded) = recording.0.get_mut(lookup) {
-            recorded.is_needed |= is_needed;
+            recorded.is_needed |= is_worth_fetching;
         } else {
-            recording.0.insert(lookup.clone(), RecordedResult { seen: self.inventory.answer(lookup), is_needed });
+            recording.0.insert(
+                lookup.clone(),
+                RecordedResult { seen: self.inventory.answer(lookup), is_needed: is_worth_fetching },
+            );
         }
     }
 }

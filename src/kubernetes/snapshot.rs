@@ -59,7 +59,7 @@ impl Snapshot {
         self.seen.insert(lookup, seen);
     }
 
-    /// Sets the resource budget that all later parsing of models with this snapshot shares.
+    /// Sets the work and memory budget that is shared by all models built with this snapshot from now on.
     pub fn draw_on(&mut self, budget: Budget) {
         self.budget = Some(budget);
     }

@@ -12,8 +12,8 @@ use crate::kubernetes::{
 
 /// Returns the reason why one of the LimitRanges would make the API server reject these Pods; `None` if all allow them.
 /// A missing memory limit is not reported, because there is no amount to compare.
-pub(crate) fn explain_limit_range_rejection(pods: &PodGroup, ranges: &[Arc<Value>]) -> Option<String> {
-    for range in ranges {
+pub(crate) fn explain_limit_range_rejection(pods: &PodGroup, limit_ranges: &[Arc<Value>]) -> Option<String> {
+    for range in limit_ranges {
         for entry in array_at(range, "/spec/limits") {
             let (scope, amounts) = match text_at(entry, "/type") {
                 "Container" => ("container", pods.list_container_memory()),

@@ -13,7 +13,7 @@ use crate::kubernetes::{
 /// The memory totals of a cluster, in bytes. Cordoned, unhealthy and control-plane nodes are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NodeMemory {
-    /// The total allocatable memory of the schedulable nodes.
+    /// The total allocatable memory of the schedulable nodes, in bytes.
     #[serde(rename = "allocatable_bytes")]
     pub(crate) allocatable: u64,
     /// The total memory requests of the Pods that run on schedulable nodes or are waiting for a node.

@@ -59,7 +59,7 @@ pub(crate) fn pods_can_move_to_other_nodes(workload: &Value) -> bool {
         && !array_at(spec, "/volumes").iter().any(is_tied)
 }
 
-/// Returns the fields of a node that [`list_usable_nodes`] reads.
+/// Returns a copy of a Node with only its name, labels, taints, `unschedulable` flag and allocatable memory.
 pub(crate) fn reduce_node_to_scheduling_fields(node: &Value) -> Value {
     json!({
         "metadata": {"name": node["metadata"]["name"], "labels": node["metadata"]["labels"]},

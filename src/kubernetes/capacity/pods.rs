@@ -35,7 +35,7 @@ pub(super) struct MemoryRequestAndLimit {
 #[derive(Debug)]
 pub(crate) struct PodGroup<'a> {
     spec: Option<&'a Value>,
-    /// The number of Pods; 1 for a DaemonSet that has no status yet.
+    /// The number of Pods that the workload runs: 0 for a terminated Pod, and 1 for a DaemonSet that has no status yet.
     pub(crate) pod_count: u64,
     /// True for a DaemonSet without a status: it has one Pod per node, and the number of nodes is unknown.
     pub(crate) is_one_per_node: bool,
@@ -49,7 +49,7 @@ pub(crate) struct PodGroup<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PodPriorityClass<'a> {
     Named(&'a str),
-    /// A stored Pod has no `PriorityClass`, so no default will be added.
+    /// The Pod already exists without a `PriorityClass`, so the cluster's default class will not be added.
     None,
     /// The spec names no `PriorityClass`, and the cluster's default class is unknown.
     Unspecified,
@@ -58,9 +58,9 @@ pub(crate) enum PodPriorityClass<'a> {
 /// The defaults that a namespace's LimitRanges give to containers without a request or limit.
 #[derive(Debug, Clone, Copy, Default)]
 struct LimitRangeDefaults {
-    /// The default memory request, in bytes.
+    /// The memory request in bytes that a LimitRange gives to a container without one; `None` if there is no default.
     request: Option<u64>,
-    /// The default memory limit, in bytes.
+    /// The memory limit in bytes that a LimitRange gives to a container without one; `None` if there is no default.
     limit: Option<u64>,
     /// True if there is a default for memory or CPU, which takes a Pod out of the `BestEffort` QoS class.
     has_any_default: bool,
@@ -111,7 +111,8 @@ impl<'a> PodGroup<'a> {
         Some(ObjectRef::new(Kind::RUNTIME_CLASS.api_version, Kind::RUNTIME_CLASS.name, "", name))
     }
 
-    /// Returns true if the `RuntimeClass` overhead is known, so that [`PodGroup::memory_per_pod`] includes it.
+    /// Returns true if the memory overhead of the Pods' `RuntimeClass` is known, so that their computed memory includes
+    /// it.
     pub(crate) fn is_overhead_known(&self) -> bool {
         self.overhead.is_some()
     }
@@ -251,18 +252,19 @@ impl LimitRangeDefaults {
     }
 }
 
-/// Returns the request that a LimitRange entry gives to a container that requests none of `resource`.
+/// Returns the request that a LimitRange entry gives to a container that requests none of `resource`; `None` if it
+/// gives none.
 fn find_default_request<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
     let kinds = ["defaultRequest", "default", "max", "min"];
     kinds.iter().find_map(|kind| json::at(limit_range_entry, &format!("/{kind}/{resource}")))
 }
 
-/// Returns the memory request of a container or a Pod spec, in bytes.
+/// Returns the memory request of a container or a Pod spec, in bytes; `None` if it is unset or invalid.
 fn memory_request_bytes(container_or_pod: &Value) -> Option<u64> {
     parse_quantity_as_bytes(json::at(container_or_pod, "/resources/requests/memory")?)
 }
 
-/// Returns the memory limit of a container or a Pod spec, in bytes.
+/// Returns the memory limit of a container or a Pod spec, in bytes; `None` if it is unset or invalid.
 fn memory_limit_bytes(container_or_pod: &Value) -> Option<u64> {
     parse_quantity_as_bytes(json::at(container_or_pod, "/resources/limits/memory")?)
 }

@@ -19,7 +19,8 @@ pub(crate) struct ResourceQuota {
     pub(crate) name: String,
     /// The scopes that select the Pods which the quota counts, or the reason why they can't be evaluated.
     pub(crate) scopes: Result<QuotaScopes, ScopeError>,
-    /// The quota's memory bounds; never empty.
+    /// The quota's hard limit and usage for each memory resource that it restricts, such as `limits.memory`; never
+    /// empty.
     pub(crate) bounds: Vec<QuotaMemoryBound>,
 }
 

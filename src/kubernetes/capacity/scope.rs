@@ -15,7 +15,7 @@ pub(crate) struct QuotaScopes(Vec<QuotaScope>);
 /// The reason why the scopes of a `ResourceQuota` can't be evaluated.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ScopeError {
-    /// The API server rejects such a quota, so it can't exist in a cluster.
+    /// The scopes are invalid: the API server rejects a quota that has them, so it can't exist in a cluster.
     #[error("{0}: no API server takes it")]
     Refused(String),
     #[error("{0} is not known here")]
@@ -48,7 +48,8 @@ impl QuotaScopes {
         Ok(Self(scopes))
     }
 
-    /// Returns true if these Pods match all of the quota's scopes.
+    /// Returns true if these Pods match all of the quota's scopes. Pods whose default `PriorityClass` is unknown count
+    /// as having none.
     pub(crate) fn match_pods(&self, pods: &PodGroup) -> bool {
         self.0.iter().all(|scope| match scope {
             QuotaScope::Terminating => pods.has_active_deadline(),
@@ -81,7 +82,7 @@ impl QuotaScopes {
         pods.priority_class() == PodPriorityClass::Unspecified && by_class
     }
 
-    /// Returns each scope as text for a message.
+    /// Formats each of the quota's scopes for a message, such as `PriorityClass In high`.
     pub(crate) fn format_each_scope(&self) -> Vec<String> {
         self.0.iter().map(ToString::to_string).collect()
     }
