@@ -13,11 +13,11 @@ pub enum Action {
     Off,
     /// The finding is only reported.
     Audit,
-    /// The user gets a warning.
+    /// The finding is returned to the user as an admission warning, and the request is allowed.
     Warn,
     /// The object is patched if a safe fix exists. A finding that remains gets the policy's `otherwise` action.
     Mutate,
-    /// The request is denied.
+    /// The admission request that has the finding is denied.
     Deny,
 }
 

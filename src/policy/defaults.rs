@@ -22,9 +22,11 @@ pub(crate) struct InstallationDefaults {
     pub(crate) write_to: FixDestination,
     /// The aliases of private images, which apply under every policy.
     pub(crate) images: Vec<ImageAlias>,
-    /// The namespace whose exceptions every policy honours.
+    /// The namespace whose exceptions every policy honours; `None` if each policy honours only the namespaces that it
+    /// lists.
     pub(crate) exceptions_namespace: Option<String>,
-    /// The memory limit for a new server that sets no memory. It applies under every policy.
+    /// The memory limit that a new server gets, under every policy, if it sets no memory; `None` if the installation
+    /// gives none.
     pub(crate) default_memory: Option<MemorySize>,
 }
 
@@ -44,9 +46,9 @@ impl Default for InstallationDefaults {
 /// A field in which a policy is less strict than the installation's defaults.
 struct LoweredField {
     field: &'static str,
-    /// The installation's value, as YAML.
+    /// The value that the installation's defaults have for the field, as YAML.
     installation_value: String,
-    /// The policy's value, formatted for a warning.
+    /// The less strict value that the policy has for the field, formatted for a warning.
     policy_value: String,
 }
 

@@ -12,7 +12,7 @@ use crate::rules::Finding;
 
 const DAY: i64 = 24 * 60 * 60;
 
-/// A `RedisPolicyException`.
+/// A parsed `RedisPolicyException`, which waives some rules for one workload until it expires.
 #[derive(Debug, Clone)]
 pub struct Exception {
     /// The exception's `metadata.name`.
@@ -27,7 +27,7 @@ pub struct Exception {
     pub reason: String,
     /// The exception's `spec.expires`. A policy's `maxDays` can end the exception earlier.
     pub expires: Timestamp,
-    /// The creation time; `None` for an exception from a file.
+    /// The exception's `creationTimestamp` in the cluster; `None` for an exception from a file.
     pub created: Option<Timestamp>,
 }
 

@@ -14,21 +14,21 @@ const EXPIRY_NOTICE_PERIOD: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// Lists findings for expired, expiring and unused exceptions. They are for reports, never for admission.
 ///
-/// `used_titles` names the exceptions that waived a finding. An exception outside `used_titles` counts as unused only
-/// if its workload is among `judged_workloads`.
+/// `used_exception_titles` names the exceptions that waived a finding. Any other exception counts as unused only if its
+/// workload is among `judged_workloads`.
 #[must_use]
 pub(crate) fn list_stale_exception_findings<'a>(
     policies: &Policies,
     judged_workloads: impl IntoIterator<Item = &'a ObjectRef>,
-    used_titles: impl IntoIterator<Item = &'a str>,
+    used_exception_titles: impl IntoIterator<Item = &'a str>,
 ) -> Vec<Finding> {
     let Some(now) = policies.now else { return Vec::new() };
     let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(identity_without_api_version).collect();
-    let used_titles: BTreeSet<&str> = used_titles.into_iter().collect();
+    let used_exception_titles: BTreeSet<&str> = used_exception_titles.into_iter().collect();
     let mut findings = Vec::new();
     for exception in policies.exceptions.iter() {
         let is_unused = judged_keys.contains(&identity_without_api_version(&exception.workload))
-            && !used_titles.contains(exception.title().as_str());
+            && !used_exception_titles.contains(exception.title().as_str());
         findings.extend(report_if_expiring_or_unused(policies, exception, now, is_unused));
     }
     findings

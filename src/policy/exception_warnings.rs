@@ -24,11 +24,11 @@ impl Policies {
     /// installation. `installed_defaults` is `None` if the installation's settings are unknown.
     pub(crate) fn check_files_for_installation(
         installed_defaults: Option<&InstallationDefaults>,
-        files: &[(String, String)],
+        file_names_and_texts: &[(String, String)],
         now: Timestamp,
     ) -> Result<Vec<Warning>, Diagnostics> {
         let defaults = installed_defaults.cloned().unwrap_or_default();
-        let mut loaded = load_policy_files(&defaults, files)?;
+        let mut loaded = load_policy_files(&defaults, file_names_and_texts)?;
         for (policy, document) in loaded.policies.iter().zip(&loaded.policy_documents) {
             let mut warnings = match installed_defaults {
                 Some(defaults) => defaults.warn_if_policy_is_less_strict(&document.value),
@@ -58,7 +58,8 @@ impl Policies {
             .collect()
     }
 
-    /// Lists the reasons why an exception has no effect under any policy: an unchecked kind, or a past expiry.
+    /// Lists the reasons why an exception has no effect under any policy: Plimsoll doesn't check its workload's kind,
+    /// or it has expired.
     fn list_policy_independent_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
@@ -107,7 +108,7 @@ impl Policies {
     fn warn_if_max_days_shortens_exception(&self, exception: &Exception, max_days: u16) -> Option<String> {
         let now = self.now.filter(|now| exception.expires > *now)?;
         let ends = exception.effective_expiry(max_days, now);
-        // Tolerate 24 hours, because a day that has begun counts as a whole day.
+        // A cut of up to 24 hours gets no warning, because a day that has begun counts as a whole day.
         let is_cut = exception.expires.duration_since(ends) > SignedDuration::from_hours(24);
         let ends = to_utc_date(ends);
         let message = format!(

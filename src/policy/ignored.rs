@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-/// A rule whose findings are suppressed.
+/// A rule whose findings `check` and `fix` suppress for some or all files of a repository.
 #[derive(Debug, Clone)]
 pub(crate) struct IgnoredRule {
-    /// A rule's id, or `*` for all.
+    /// The id of the ignored rule, or `*` for all rules.
     pub(crate) rule: String,
     /// The file or release that switches the rule off, with the reason given there.
     pub(crate) origin_and_reason: String,

@@ -10,7 +10,8 @@ use serde_json::{Map, Value, json};
 use super::keywords::UNTYPED;
 use super::schema::{API_VERSION, EXCEPTION, GROUP, KEY_NOUN_KEYWORD, POLICY, RawException, RawSpec};
 
-/// The schema keyword that keeps the description of each enum value until they are merged into the field's description.
+/// A temporary schema keyword that stores the description of each enum value, until these are merged into the field's
+/// description.
 const ENUM_DESCRIPTIONS: &str = "x-plimsoll-words";
 
 /// The schema of a policy's `spec`.
@@ -125,7 +126,7 @@ fn build_condition_printer_column(condition_type: &str) -> Value {
     )
 }
 
-fn build_status_schema(fields: &Value) -> Value {
+fn build_status_schema(extra_status_properties: &Value) -> Value {
     let text = |description: &str| json!({"type": "string", "description": description});
     let condition = json!({
         "type": "object",
@@ -143,7 +144,7 @@ fn build_status_schema(fields: &Value) -> Value {
             },
         },
     });
-    let mut properties = fields.clone();
+    let mut properties = extra_status_properties.clone();
     properties["conditions"] = json!({
         "type": "array",
         "description": "Accepted: it is valid. Active: it is in force.",
@@ -188,46 +189,46 @@ fn simplify_schema(schema: &mut Value) {
     }
 }
 
-fn simplify_schema_keywords(fields: &mut Map<String, Value>) {
+fn simplify_schema_keywords(schema_keywords: &mut Map<String, Value>) {
     let null = json!("null");
-    let maximum = match fields.get("format").and_then(Value::as_str) {
+    let maximum = match schema_keywords.get("format").and_then(Value::as_str) {
         Some("uint8") => Some(u64::from(u8::MAX)),
         Some("uint16") => Some(u64::from(u16::MAX)),
         Some("uint32") => Some(u64::from(u32::MAX)),
         _ => None,
     };
-    if let (Some(maximum), None) = (maximum, fields.get("maximum")) {
-        fields.insert("maximum".to_owned(), maximum.into());
+    if let (Some(maximum), None) = (maximum, schema_keywords.get("maximum")) {
+        schema_keywords.insert("maximum".to_owned(), maximum.into());
     }
-    if let Some(Value::Array(types)) = fields.get_mut("type") {
+    if let Some(Value::Array(types)) = schema_keywords.get_mut("type") {
         types.retain(|type_name| *type_name != null);
         if let [only_type] = types.as_slice() {
             let only_type = only_type.clone();
-            fields.insert("type".to_owned(), only_type);
+            schema_keywords.insert("type".to_owned(), only_type);
         }
     }
-    fields.retain(|key, value| match key.as_str() {
+    schema_keywords.retain(|key, value| match key.as_str() {
         "title" => !value.is_string(),
         "format" => value == "int32" || value == "int64",
         "default" => !(value.is_null() || value.is_object() || value.is_array()),
         _ => true,
     });
-    if let Some(Value::String(description)) = fields.get_mut("description") {
+    if let Some(Value::String(description)) = schema_keywords.get_mut("description") {
         *description = description.replace('\n', " ");
     }
     for keyword in ["oneOf", "anyOf"] {
-        let Some(Value::Array(mut branches)) = fields.shift_remove(keyword) else { continue };
+        let Some(Value::Array(mut branches)) = schema_keywords.shift_remove(keyword) else { continue };
         branches.retain(|branch| branch.get("type") != Some(&null));
         if let Some(variants) = read_enum_descriptions(&branches) {
-            fields.insert("type".to_owned(), json!("string"));
-            fields.insert("enum".to_owned(), variants.keys().cloned().map(Value::from).collect());
-            fields.insert(ENUM_DESCRIPTIONS.to_owned(), Value::Object(variants));
+            schema_keywords.insert("type".to_owned(), json!("string"));
+            schema_keywords.insert("enum".to_owned(), variants.keys().cloned().map(Value::from).collect());
+            schema_keywords.insert(ENUM_DESCRIPTIONS.to_owned(), Value::Object(variants));
         } else if let [Value::Object(only)] = branches.as_slice() {
             for (key, value) in only {
-                fields.entry(key.clone()).or_insert_with(|| value.clone());
+                schema_keywords.entry(key.clone()).or_insert_with(|| value.clone());
             }
         } else {
-            fields.insert(keyword.to_owned(), Value::Array(branches));
+            schema_keywords.insert(keyword.to_owned(), Value::Array(branches));
         }
     }
 }
@@ -282,9 +283,9 @@ fn to_structural_schema(schema: &Value) -> Value {
     Value::Object(result)
 }
 
-fn build_description_with_enum_values(fields: &Map<String, Value>) -> String {
-    let mut text = fields.get("description").and_then(Value::as_str).unwrap_or_default().to_owned();
-    for (variant, meaning) in fields.get(ENUM_DESCRIPTIONS).and_then(Value::as_object).into_iter().flatten() {
+fn build_description_with_enum_values(schema_keywords: &Map<String, Value>) -> String {
+    let mut text = schema_keywords.get("description").and_then(Value::as_str).unwrap_or_default().to_owned();
+    for (variant, meaning) in schema_keywords.get(ENUM_DESCRIPTIONS).and_then(Value::as_object).into_iter().flatten() {
         for part in [" ", variant, ": ", meaning.as_str().unwrap_or_default()] {
             text.push_str(part);
         }

@@ -111,7 +111,7 @@ fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut V
     }
 }
 
-/// Returns the reason why an exception can't apply to this rule; `None` if it can.
+/// Returns an error message if an exception's `rule_id` names no rule that can be waived; `None` if the id is valid.
 fn explain_invalid_rule_id(rule_id: &str) -> Option<String> {
     let Some(custom) = rule_id.strip_prefix("custom/") else {
         return rules::entry(rule_id).is_none().then(|| format_unknown_rule_error(rule_id));

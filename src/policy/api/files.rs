@@ -21,17 +21,17 @@ pub(crate) struct LoadedPolicyFiles {
     pub(crate) exceptions: Vec<Exception>,
     /// The YAML document of each exception, in the order of `exceptions`.
     pub(crate) exception_documents: Vec<ObjectWithSource>,
-    /// Notes about values in the files that have no effect.
+    /// Warnings about values in the policy files that have no effect.
     pub(crate) notes: Vec<Diagnostic>,
 }
 
 /// Reads all policies and exceptions from `files`, each of which is a file name for messages and the file's text.
 pub(crate) fn load_policy_files(
     defaults: &InstallationDefaults,
-    files: &[(String, String)],
+    file_names_and_texts: &[(String, String)],
 ) -> Result<LoadedPolicyFiles, Diagnostics> {
     let (mut loaded, mut errors) = (LoadedPolicyFiles::default(), Vec::new());
-    for (file, text) in files {
+    for (file, text) in file_names_and_texts {
         let documents = parse_objects(file, text);
         if documents.objects.is_empty() && documents.errors.is_empty() {
             errors.push(Diagnostic::of_file(file, format!("holds no {POLICY}")));
@@ -52,7 +52,8 @@ impl LoadedPolicyFiles {
     fn add_document(&mut self, defaults: &InstallationDefaults, document: ObjectWithSource) -> Vec<Diagnostic> {
         let mut errors = document.tag_diagnostics.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
-        // Errors that only follow from a value which YAML misread are not reported separately.
+        // If a value already has an error about its YAML tag, further errors at the same path only follow from that and
+        // are dropped.
         let object_errors = self.add_policy_or_exception(defaults, &document.value).into_iter();
         errors.extend(object_errors.filter(|error| !misread.contains(&error.path.split_character_offset().0)));
         let errors = document.locate_diagnostics(errors);

@@ -13,7 +13,8 @@ use crate::yaml::{Diagnostic, Path};
 /// The maximum number of `spec.images` entries in a policy, because each is tried on every container of a request.
 pub(super) const MAX_IMAGES: usize = 64;
 
-/// The longest image reference that is matched: a name of 255 characters with a tag and a digest.
+/// The maximum length of an image reference that is matched against `spec.images`: a name of 255 characters with a tag
+/// and a digest.
 const MAX_IMAGE_REFERENCE_BYTES: usize = 512;
 
 /// A private image or a mirror, and the public image that it behaves as.

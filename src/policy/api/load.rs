@@ -19,7 +19,7 @@ use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_name_suggestion};
 
-/// Loads a shipped profile, pinned to a ruleset if one is given.
+/// Loads a shipped profile, and limits the actions of the rules that are newer than `ruleset`.
 pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
     let mut policy = load_profile_without_ruleset_cap(name)?;
     policy.cap_actions_of_rules_newer_than(ruleset, &[]);
@@ -71,6 +71,7 @@ pub(crate) fn parse_policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
 }
 
 /// Builds a policy by applying the spec of `object` on top of `base`, or on top of the profile that the spec extends.
+/// Errors go to `diagnostics`; `None` if they prevent building it.
 fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
     let is_profile = base.is_some();
     // Shipped profiles skip validation, because building the schema takes longer than most runs. A test validates them.
@@ -225,16 +226,22 @@ fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diag
 
 /// Applies one entry of `spec.rules` to the policy; unset fields keep the profile's values. An `action` applies to all
 /// severities except those that the entry lists.
-fn apply_rule_setting(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path) -> Vec<Diagnostic> {
+fn apply_rule_setting(
+    policy: &mut Policy,
+    rule_definition: &rules::Entry,
+    rule: RawRule,
+    at: &Path,
+) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
-    let profile = policy.rules.get(entry.info.id);
+    let profile = policy.rules.get(rule_definition.info.id);
     let inherited = profile.map(|setting| setting.response);
     let inherited = inherited.unwrap_or(FindingActions { action: Action::Audit, otherwise: Action::Audit });
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
     let response = combine_action_and_otherwise(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
     let action_path = if rule.is_bare_action { at.clone() } else { at.key("action") };
-    diagnostics
-        .extend(rule.action.and_then(|written| reject_mutate_without_safe_fix(entry.info, written, &action_path)));
+    diagnostics.extend(
+        rule.action.and_then(|written| reject_mutate_without_safe_fix(rule_definition.info, written, &action_path)),
+    );
     diagnostics
         .extend(rule.otherwise.and_then(|_| reject_otherwise_without_mutate(response.action, &at.key("otherwise"))));
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
@@ -242,26 +249,28 @@ fn apply_rule_setting(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, 
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
         let at = at.key("severities").key(severity.name());
         let action_path = if raw.is_bare_action { at.clone() } else { at.key("action") };
-        diagnostics.extend(reject_mutate_without_safe_fix(entry.info, raw.action, &action_path));
+        diagnostics.extend(reject_mutate_without_safe_fix(rule_definition.info, raw.action, &action_path));
         diagnostics
             .extend(raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &at.key("otherwise"))));
         (severity, combine_action_and_otherwise(raw.action, raw.otherwise, Action::Warn))
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
-        (_, params) => entry.build_configured_rule(params.as_ref()).map(Arc::from),
+        (_, params) => rule_definition.build_configured_rule(params.as_ref()).map(Arc::from),
     };
     match check {
         Ok(check) => {
-            let setting = RuleSetting { info: entry.info, check, response, severities, is_only_for_caches: false };
-            policy.rules.insert(entry.info.id, setting);
+            let setting =
+                RuleSetting { info: rule_definition.info, check, response, severities, is_only_for_caches: false };
+            policy.rules.insert(rule_definition.info.id, setting);
         }
         Err(error) => diagnostics.push(Diagnostic::new(at.key("params"), error.to_string())),
     }
     diagnostics
 }
 
-/// Combines an action with its `otherwise` action, which only `mutate` can have and which defaults to `fallback`.
+/// Pairs an action with the action for findings that stay unfixed. For `mutate` that is `otherwise`, else `fallback`;
+/// for any other action it is the action itself.
 fn combine_action_and_otherwise(action: Action, otherwise: Option<Action>, fallback: Action) -> FindingActions {
     let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
     FindingActions { action, otherwise }

@@ -12,13 +12,14 @@ use crate::kubernetes::{SelectorOperator, is_dns_label, json};
 use crate::workload::{Flavour, Topology, Workload};
 use crate::yaml::{Diagnostic, Path};
 
-/// Labels of an object.
+/// The labels of a Kubernetes object, as a map from key to value.
 pub type Labels = BTreeMap<String, String>;
 
 /// The label that Kubernetes sets on every namespace to the namespace's name.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 
-/// The namespace and workload for which a policy is selected. If the workload is unknown, no condition on it matches.
+/// The namespace and workload for which a policy is selected. If the workload is unknown, only policies without
+/// conditions on the workload match.
 #[derive(Debug, Clone)]
 pub struct Target {
     namespace: String,
@@ -46,7 +47,7 @@ impl Target {
         Self { namespace: workload.object.namespace.clone(), workload: Some(known) }
     }
 
-    /// Creates the target for a namespace, if no workload is known.
+    /// Creates the target for selecting a policy by namespace alone, when no workload is known.
     #[must_use]
     pub fn namespace(name: &str) -> Self {
         Self { namespace: name.to_owned(), workload: None }
@@ -174,10 +175,10 @@ impl PolicyLabelSelector {
     }
 
     /// Returns true if a label in this selector's `matchLabels` violates `other`, so that no object can match both.
-    fn contradicts(&self, other: &Self) -> bool {
+    fn contradicts(&self, other_selector: &Self) -> bool {
         self.match_labels.iter().any(|(key, value)| {
-            let mut conditions = other.match_expressions.iter().filter(|requirement| requirement.key == *key);
-            other.match_labels.get(key).is_some_and(|wanted| wanted != value)
+            let mut conditions = other_selector.match_expressions.iter().filter(|requirement| requirement.key == *key);
+            other_selector.match_labels.get(key).is_some_and(|wanted| wanted != value)
                 || conditions
                     .any(|requirement| !requirement.operator.matches_label(Some(value.as_str()), &requirement.values))
         })
@@ -234,17 +235,17 @@ impl RawMatch {
 
     /// Returns the namespaces in which a workload could match both policies (empty means all); `None` if no workload
     /// can.
-    pub(crate) fn find_overlapping_namespaces(&self, other: &Self) -> Option<Vec<String>> {
-        for (first, second) in [(self, other), (other, self)] {
+    pub(crate) fn find_overlapping_namespaces(&self, other_match: &Self) -> Option<Vec<String>> {
+        for (first, second) in [(self, other_match), (other_match, self)] {
             if first.selector.contradicts(&second.selector)
                 || first.namespace_selector.contradicts(&second.namespace_selector)
             {
                 return None;
             }
         }
-        intersect_with_empty_as_all(&self.flavours, &other.flavours)?;
-        intersect_with_empty_as_all(&self.topologies, &other.topologies)?;
-        intersect_with_empty_as_all(&self.namespaces, &other.namespaces)
+        intersect_with_empty_as_all(&self.flavours, &other_match.flavours)?;
+        intersect_with_empty_as_all(&self.topologies, &other_match.topologies)?;
+        intersect_with_empty_as_all(&self.namespaces, &other_match.namespaces)
     }
 
     /// Returns true if there is a condition on the flavour or topology, which needs the workload's model.

@@ -17,7 +17,7 @@ pub(crate) fn find_string_at<'a>(object: &'a Value, pointer: &str) -> Option<&'a
 /// returned as `Err` and ends the validation; other errors are added to `errors`.
 pub(crate) fn validate_kind_and_metadata(
     object: &Value,
-    kind: &str,
+    expected_kind: &str,
     errors: &mut Vec<Diagnostic>,
 ) -> Result<(), Vec<Diagnostic>> {
     if let Some(error) = find_wrong_kind_error(object) {
@@ -37,10 +37,10 @@ pub(crate) fn validate_kind_and_metadata(
         _ => {}
     }
     let has_namespace = find_string_at(object, "/metadata/namespace").is_some_and(|namespace| !namespace.is_empty());
-    if kind == EXCEPTION && !has_namespace {
+    if expected_kind == EXCEPTION && !has_namespace {
         refuse(&metadata, "`namespace` is required: an exception counts only in the namespaces that a policy names");
     }
-    if kind == POLICY && has_namespace {
+    if expected_kind == POLICY && has_namespace {
         let message = "a RedisPolicy is cluster-scoped: leave the namespace out; spec.match selects workloads";
         refuse(&metadata.key("namespace"), message);
     }
@@ -84,6 +84,7 @@ pub(crate) fn find_wrong_kind_error(object: &Value) -> Option<Diagnostic> {
 }
 
 /// Validates an object's `spec` against `schema`, adds the errors to `errors`, and deserializes the valid fields.
+/// `None` if there is no `spec`, or if the valid fields don't form a `T`.
 pub(crate) fn validate_and_parse_spec<T: DeserializeOwned>(
     object: &Value,
     schema: &Value,
@@ -95,7 +96,8 @@ pub(crate) fn validate_and_parse_spec<T: DeserializeOwned>(
     validate_and_deserialize(&spec, schema, &Path::root("spec"), errors)
 }
 
-/// Validates a value against `schema`, adds the errors to `errors`, and deserializes the valid fields.
+/// Validates a value against `schema`, adds the errors to `errors`, and deserializes the valid fields. `None` if they
+/// don't form a `T`.
 pub(crate) fn validate_and_deserialize<T: DeserializeOwned>(
     value: &Value,
     schema: &Value,

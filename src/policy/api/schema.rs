@@ -21,9 +21,9 @@ use crate::rules::{self, Existing, Ratio, Severity};
 pub const GROUP: &str = "plimsoll.dev";
 /// The `apiVersion` of `RedisPolicy` and `RedisPolicyException`.
 pub(crate) const API_VERSION: &str = "plimsoll.dev/v1alpha1";
-/// The kind of a policy.
+/// The Kubernetes `kind` of a policy object.
 pub(crate) const POLICY: &str = "RedisPolicy";
-/// The kind of an exception.
+/// The Kubernetes `kind` of an exception object.
 pub(crate) const EXCEPTION: &str = "RedisPolicyException";
 
 /// The number of days for which an exception is honoured if the policy sets no `exceptions.maxDays`.

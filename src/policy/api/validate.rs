@@ -62,10 +62,10 @@ fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Pa
     }
 }
 
-fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun: &str) -> String {
-    let listing_hint = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
+fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun_for_name: &str) -> String {
+    let listing_hint = if noun_for_name == "rule" { " (`plimsoll rules` lists them)" } else { "" };
     match (valid_names, format_name_suggestion(unknown_name, valid_names)) {
-        ([], _) => format!("; it takes no {noun}s"),
+        ([], _) => format!("; it takes no {noun_for_name}s"),
         (_, hint) => format!("{hint}{listing_hint}"),
     }
 }
@@ -173,7 +173,8 @@ fn find_range_error(schema: &Value, value: &Value) -> Option<String> {
     }
 }
 
-/// Returns a numeric bound of a schema, such as `maximum`. If the keyword is absent, the `int32` format implies one.
+/// Returns a numeric bound of a schema, such as `maximum`, or else the bound that the `int32` format implies; `None` if
+/// there is neither.
 fn read_numeric_bound(schema: &Value, keyword: &str) -> Option<f64> {
     let is_int32 = schema.get("format").and_then(Value::as_str) == Some("int32");
     let implied_by_format = match keyword {

@@ -61,7 +61,7 @@ fn build_action_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "enum": ["deny", "warn", "audit", "off"], UNTYPED: true})
 }
 
-/// A compiled custom rule.
+/// A rule from a policy's `customRules`, with its CEL expressions compiled.
 #[derive(Debug, Clone)]
 pub(crate) struct CustomRule {
     id: RuleId,
@@ -256,8 +256,8 @@ impl CustomRuleInput {
         }
     }
 
-    /// Adds the fields that `inspect` does not print. Annotations and directives are added only for the keys that
-    /// `rules` read.
+    /// Adds the CEL fields that `inspect` does not print, such as the security context and labels. Annotations and
+    /// Redis directives are added only for the keys that `rules` read.
     pub(crate) fn with_fields_from_raw_object(
         mut self,
         workload: &Workload,

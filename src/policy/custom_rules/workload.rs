@@ -36,7 +36,7 @@ const MAX_NAMES_IN_HINT: usize = 36;
 const LONG_TEXT_BYTES: u64 = 1024;
 const MAX_ARGUMENT_BYTES: u64 = 4096;
 const MAX_ARGUMENTS: u64 = 64;
-/// The maximum length of a list of containers; more than any real Pod has.
+/// The maximum length that a list of containers may have in a CEL expression; more than any real Pod has.
 const MAX_CONTAINERS: u64 = 64;
 /// The maximum length of a list of access modes. Kubernetes has four.
 const MAX_ACCESS_MODES: u64 = 8;
@@ -150,7 +150,7 @@ pub(crate) const WORKLOAD: &[SchemaField] = &[
     nullable_field(SERVERS_FIELD, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
 ];
 
-/// The name of the server count, the only CEL field that is read from other workloads.
+/// The name of the CEL field with the number of Redis servers, the only field that is read from other workloads.
 pub(super) const SERVERS_FIELD: &str = "servers";
 
 const INIT_CONTAINER: &[SchemaField] = &[
