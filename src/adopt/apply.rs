@@ -29,7 +29,7 @@ pub(crate) enum ApplyTiming {
 }
 
 impl AdoptionPlan {
-    /// Summarises the changes that [`AdoptionPlan::apply`] would make; `None` if there are none.
+    /// Summarises, for the confirmation prompt, the changes that `adopt --apply` would make; `None` if there are none.
     pub(crate) fn summarise_pending_changes(&self, timing: ApplyTiming) -> Option<String> {
         let to_annotate: Vec<&WorkloadPlan> = self.entries.iter().filter(|entry| entry.should_annotate()).collect();
         let workloads = format_count_with_noun(to_annotate.len(), "workload");
@@ -78,7 +78,7 @@ impl AdoptionPlan {
             }
         }
         to_annotate.retain(|entry| entry.failures.is_empty() && entry.should_annotate());
-        // Helm charts put a master and its replicas into separate workloads. The replicas are changed first.
+        // Helm charts put a master and its replicas into separate workloads. The replicas' workloads are changed first.
         let (masters, replicas): (Vec<_>, Vec<_>) =
             to_annotate.into_iter().partition(|entry| entry.has_master_server());
         let annotator = &Annotator(reader.clone());
@@ -195,7 +195,8 @@ impl WorkloadPlan {
         }
     }
 
-    /// Writes the `ADOPT` and `MEASURED` annotations to the workload. Returns true if the API server stored them.
+    /// Writes the annotations that mark the workload as adopted and store its measurement. Returns false, and records a
+    /// failure, if the API server did not store them.
     async fn try_write_annotations(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
@@ -214,7 +215,8 @@ impl WorkloadPlan {
         }
     }
 
-    /// Sets maxmemory on the listed servers in order, and returns the planned values that were certainly not set.
+    /// Sends `CONFIG SET maxmemory` to the listed servers in order. Returns the record of each planned value that was
+    /// certainly not set.
     async fn set_maxmemory_and_list_unchanged(
         &mut self,
         survey: &ServerSurvey,
@@ -243,7 +245,7 @@ impl WorkloadPlan {
                         unchanged.extend(planned);
                     }
                     // Any error other than a refused `CONFIG` suggests that the other servers' measurements are stale
-                    // too.
+                    // too, so the remaining servers are skipped.
                     is_stopped = !error.is_config_command_refused();
                 }
             }

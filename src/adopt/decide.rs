@@ -15,12 +15,12 @@ use crate::rules::maxmemory::size;
 
 /// Advised memory limits are rounded up to a multiple of this many bytes.
 const LIMIT_ROUNDING_BYTES: u64 = 32 << 20;
-/// The search for a sufficient memory limit stops at 1Pi, because a server may report any data size.
+/// The largest memory limit, 1Pi, that the search for a sufficient limit tries. A server may report any data size.
 const HIGHEST_LIMIT: u64 = 1 << 50;
 /// A container with this many restarts counts as crash-looping until the kubelet resets its back-off.
 const CRASH_LOOP_RESTARTS: u64 = 3;
 const CRASH_LOOP_SECONDS: u64 = 10 * 60;
-/// For this long after an OOM kill, a server's data is assumed to be still growing back.
+/// For this long after an OOM kill, the restarted server counts as still refilling, so its data size is not trusted.
 const REFILL_SECONDS: u64 = 24 * 60 * 60;
 
 /// The next step in the adoption of a workload. Workloads are printed in the order of these variants.
@@ -35,11 +35,11 @@ pub(super) enum AdoptionStep {
     NeedsConsent,
     RaiseLimit,
     NeedsLimit,
-    /// The user has to change the workload's configuration, because `adopt` can't.
+    /// The user has to change the workload's Redis configuration by hand, because `adopt` can't.
     Configure,
     CannotAsk,
     Excluded,
-    /// The servers run with the maxmemory that the adoption gave them.
+    /// The adoption is complete: the servers run with the maxmemory that it gave them.
     Adopted,
     /// The servers run with a maxmemory that `adopt` did not set.
     Bounded,
@@ -77,8 +77,8 @@ impl AdoptionStep {
             Self::RollOut => "roll-out",
             Self::RaiseLimit => "raise-limit",
             Self::NeedsLimit => "needs-limit",
-            // The released JSON schema fixes the step names, so the `needs_consent` field distinguishes these two
-            // steps.
+            // The released JSON schema allows no new step name, so these two steps share a name. The JSON field
+            // `needs_consent` distinguishes them.
             Self::Configure | Self::NeedsConsent => "configure",
             Self::CannotAsk => "cannot-ask",
             Self::Excluded => "excluded",
@@ -143,8 +143,8 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
     AdoptionDecision { maxmemory_by_container: targets, ..decision }
 }
 
-/// Returns a refusal if a maxmemory would activate the eviction policy of a queue or store. `--allow-eviction` does not
-/// override this: the flag is meant for caches, and applies to all workloads of a run.
+/// Returns a refusal if the workload is a queue or store, and a maxmemory would make it evict keys; otherwise `None`.
+/// `--allow-eviction` does not override this: the flag is meant for caches, and applies to all workloads of a run.
 fn refuse_if_eviction_would_lose_data(
     subject: &AdoptionCandidate,
     servers: &[QueriedServer],
@@ -174,7 +174,8 @@ fn list_run_ids_with_restorable_maxmemory(
     runs
 }
 
-/// Changes the decision so that it sets no maxmemory, since that would activate this eviction policy.
+/// Changes the decision so that it sets no maxmemory and asks for `--allow-eviction`, because a maxmemory would
+/// activate `eviction_policy`.
 fn require_allow_eviction_flag(decision: &mut AdoptionDecision, eviction_policy: &str) {
     let cost = format!(
         "a maxmemory wakes {eviction_policy}, and a full server then {}",
@@ -191,7 +192,8 @@ fn require_allow_eviction_flag(decision: &mut AdoptionDecision, eviction_policy:
     }
 }
 
-/// Advises a higher memory limit if a replica is too small for its master's maxmemory. The highest such limit wins.
+/// Advises a higher memory limit if a replica is too small for its master's maxmemory; `None` if no replica is. If
+/// several are, the highest limit is advised.
 fn advise_limit_for_undersized_replica(
     subject: &AdoptionCandidate,
     answering: &[AnsweringServer],
@@ -228,8 +230,8 @@ fn skip_if_excluded(subject: &AdoptionCandidate) -> Option<AdoptionDecision> {
         .map(|reason| AdoptionDecision::new(AdoptionStep::Excluded, format!("left alone: {reason}")))
 }
 
-/// Advises a higher memory limit after a recent OOM kill. The server restarts small, so its current data size proves
-/// nothing.
+/// Advises a higher memory limit if a server was OOM-killed recently; otherwise `None`. The server restarts with little
+/// data, so its current size does not show that the limit is enough.
 fn advise_limit_after_oom_kill(subject: &AdoptionCandidate, servers: &[QueriedServer]) -> Option<AdoptionDecision> {
     for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
         let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
@@ -300,7 +302,8 @@ fn decide_if_user_set_maxmemory(
     let is_unconfigured = |answer: &AnsweringServer| {
         subject.find_server_container(&answer.server.container).is_some_and(has_no_maxmemory)
     };
-    // A manually set maxmemory that equals the webhook's value only needs the adoption annotation.
+    // If a server's manually set maxmemory equals the value that the webhook would write, the workload can still be
+    // adopted: it lacks only the annotation.
     let is_markable =
         |answer: &AnsweringServer| is_unconfigured(answer) && answer.target_maxmemory == Some(answer.sample.maxmemory);
     if answering.iter().any(|answer| {
@@ -345,7 +348,8 @@ fn decide_if_user_set_maxmemory(
     Some(AdoptionDecision::new(AdoptionStep::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
-/// Advises a higher limit or maxmemory if a server's data does not fit. The server that needs the most memory decides.
+/// Advises a higher memory limit or maxmemory, sized for the server that needs the most; `None` if the data of every
+/// server fits its planned maxmemory.
 fn advise_if_data_does_not_fit(subject: &AdoptionCandidate, answering: &[AnsweringServer]) -> Option<AdoptionDecision> {
     let misfits = answering
         .iter()
@@ -420,7 +424,8 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
 }
 
 impl AnsweringServer<'_> {
-    /// Returns the lowest maxmemory that the server's data needs, in bytes.
+    /// Returns the lowest maxmemory in bytes that fits the server's data with headroom; 0 for a cache that is meant to
+    /// be full.
     fn required_maxmemory(&self) -> u64 {
         // A cache that already runs with the planned maxmemory is meant to be full, so it needs no headroom.
         let is_full_cache =
@@ -432,16 +437,16 @@ impl AnsweringServer<'_> {
 fn advise_memory_limit(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
-    limit: u64,
+    needed_limit: u64,
     reason: &str,
 ) -> AdoptionDecision {
-    let amount = Quantity::of_bytes(limit);
+    let amount = Quantity::of_bytes(needed_limit);
     let decision = if subject.effective_memory_limit(server).is_some() {
         AdoptionDecision::new(AdoptionStep::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {
         AdoptionDecision::new(AdoptionStep::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
     };
-    AdoptionDecision { needed_limit: Some(limit), ..decision }
+    AdoptionDecision { needed_limit: Some(needed_limit), ..decision }
 }
 
 /// Returns a rounded memory limit from which the policy derives at least this maxmemory. Both are in bytes.

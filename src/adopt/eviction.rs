@@ -25,7 +25,8 @@ pub(super) fn list_eviction_policies_activated_by_adoption(
     policies
 }
 
-/// Finds an eviction policy that the adoption would activate, and that no `--allow-eviction` has allowed so far.
+/// Finds an eviction policy that the adoption would activate without `--allow-eviction` in this or an earlier run;
+/// `None` if there is none.
 pub(super) fn find_eviction_policy_lacking_consent(
     subject: &AdoptionCandidate,
     servers: &[QueriedServer],

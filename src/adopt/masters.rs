@@ -21,7 +21,7 @@ pub(super) struct MasterMemory {
     pub(super) has_or_gets_maxmemory: bool,
 }
 
-/// The masters of one workload's replicas.
+/// The memory settings of the masters that one workload's replicas follow.
 #[derive(Debug, Default)]
 pub(super) struct KnownMasters {
     /// The masters that answered `INFO`, by replication ID.

@@ -9,7 +9,8 @@ use super::plan::WorkloadPlan;
 use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::quote_for_shell;
 
-/// Lists the notes for one workload. `adopt_command` is the command line that produces the same plan again.
+/// Lists the notes on what a later restart, rollout or full server means for one adopted workload. `adopt_command` is
+/// the `plimsoll adopt` command line that the notes quote.
 pub(super) fn list_notes_on_later_effects(entry: &WorkloadPlan, adopt_command: &str) -> Vec<String> {
     let mut notes = BTreeSet::new();
     let WorkloadPlan { subject, decision, .. } = entry;

@@ -24,7 +24,7 @@ pub(crate) struct AdoptionPlan {
     pub(super) entries: Vec<WorkloadPlan>,
     /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
-    /// The command line that produces this plan again. The printed notes quote it.
+    /// The `plimsoll adopt` command line that produces this plan again. The printed notes quote it.
     pub(super) command: String,
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct AdoptionPlan {
 pub(crate) struct PlanOptions {
     /// True if `--allow-eviction` was given, so that setting a maxmemory may activate an eviction policy.
     pub(crate) allows_eviction: bool,
-    /// The command line that produces this plan again. The printed notes quote it.
+    /// The `plimsoll adopt` command line of this run, which the notes below the plan quote.
     pub(crate) command: String,
 }
 
@@ -139,8 +139,8 @@ pub(super) fn link_replicas_to_running_masters(entries: &mut [WorkloadPlan]) {
     }
 }
 
-/// Returns true if the workload may run a Redis server. It is false for Sentinels, and for a Pod whose owning workload
-/// is listed too.
+/// Returns true if the workload may run a Redis server that `adopt` should consider. It is false for Sentinels, for a
+/// Pod whose owning workload is listed too, and for a custom resource that its operator refuses.
 fn may_run_redis_server(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
     manifest.owner_relation != OwnerRelation::ShrunkPod
@@ -173,8 +173,8 @@ impl WorkloadPlan {
             || server.sample.as_ref().is_ok_and(|sample| self.decision.restored_run_ids.contains(&sample.run_id))
     }
 
-    /// Returns true if the output should show the adoption's effects: it can go ahead, or lacks only
-    /// `--allow-eviction`.
+    /// Returns true if the workload is adopted, can be adopted, gets a lost maxmemory back, or lacks only
+    /// `--allow-eviction`. The output then shows the adoption's effects.
     pub(super) fn should_print_adoption_effects(&self) -> bool {
         self.decision.step.is_adoptable_or_adopted()
             || self.decision.step == AdoptionStep::NeedsConsent

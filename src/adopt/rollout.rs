@@ -21,14 +21,15 @@ use crate::workload::Workload;
 /// The predicted result of a workload's next rollout.
 #[derive(Debug, Default)]
 pub(super) struct RolloutPrediction {
-    /// The maxmemory in bytes that each container gets, or else would get from an enforcing webhook.
+    /// The maxmemory in bytes after the next rollout, by container name. If no webhook patches the workload, it is the
+    /// value that an enforcing webhook would write.
     pub(super) maxmemory: BTreeMap<String, u64>,
     pub(super) outlook: MaxmemoryAfterRollout,
     /// The `maxmemory-policy` of each container that gets a maxmemory, by container name.
     pub(super) eviction_policies: BTreeMap<String, String>,
-    /// The values that the webhook adds or changes.
+    /// The values that the webhook adds or changes at the next rollout.
     pub(super) changes: Vec<RolloutValue>,
-    /// The bytes by which the memory requests of one Pod grow.
+    /// The bytes by which the next rollout raises the memory requests of one Pod.
     pub(super) added_request: u64,
 }
 
@@ -118,7 +119,7 @@ impl RolloutPrediction {
     }
 
     /// Builds the prediction by comparing a workload with the object that its rollout would store. The caller has
-    /// already expanded that object's plan annotation.
+    /// already expanded that object's plan annotation into its Pod template.
     fn from_rolled_object(policies: &Policies, manifest: &ManifestWorkload, rolled_object: &Arc<Value>) -> Self {
         let Some(rolled) = policies.read_workload(rolled_object, manifest.inventory()) else { return Self::default() };
         let mut rollout = Self { maxmemory: read_maxmemory_by_container(&rolled), ..Self::default() };

@@ -23,9 +23,11 @@ pub(super) struct AdoptionCandidate {
     /// The stored object: the workload itself, or the operator's custom resource that it comes from.
     pub(super) stored: Arc<Value>,
     pub(super) derivation: Derivation,
-    /// The reason why an annotation, an exception or the policy excludes the workload from adoption.
+    /// The reason why an annotation, an exception or the policy excludes the workload from adoption; `None` if it is
+    /// not excluded.
     pub(super) exclusion: Option<String>,
-    /// The name, for messages, of the operator's custom resource that configures the workload.
+    /// The name, for messages, of the operator's custom resource that configures the workload; `None` without an
+    /// operator.
     pub(super) resource: Option<String>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
@@ -111,7 +113,8 @@ impl AdoptionCandidate {
         [server.limit, declared].into_iter().flatten().filter(|limit| *limit > 0).min()
     }
 
-    /// Returns the maxmemory to give a container's servers; `None` if they have no memory limit, or a tiny limit.
+    /// Returns the maxmemory in bytes to give a container's servers; `None` if they have no memory limit, or if it is
+    /// too small to derive a maxmemory from.
     pub(super) fn derive_target_maxmemory(&self, container_name: &str, servers: &[QueriedServer]) -> Option<u64> {
         let model = self.find_server_container(container_name)?;
         let container_servers = servers.iter().filter(|server| server.container == container_name);
@@ -131,8 +134,8 @@ impl AdoptionCandidate {
         })
     }
 
-    /// Finds the record showing that `adopt` set the server's current maxmemory. The record also matches after a
-    /// restart, if a rewritten configuration file may have restored the value.
+    /// Finds the annotation's record that `adopt` set the server's current maxmemory; `None` if there is no such
+    /// record. The record also matches after a restart, if a rewritten configuration file may have restored the value.
     pub(super) fn find_record_of_current_maxmemory(&self, server: &QueriedServer) -> Option<&SetMaxmemory> {
         let sample = server.sample.as_ref().ok()?;
         let may_be_from_file =
@@ -156,7 +159,8 @@ impl AdoptionCandidate {
             || self.find_record_of_current_maxmemory(server).is_some()
     }
 
-    /// Returns the recorded maxmemory of an adopted server that now runs without any, such as after a restart.
+    /// Returns the maxmemory in bytes that `adopt` had set for a server that now runs without any, such as after a
+    /// restart; `None` for any other server.
     pub(super) fn find_maxmemory_lost_in_restart(&self, server: &QueriedServer) -> Option<u64> {
         if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
             return None;

@@ -59,7 +59,12 @@ impl ToText for AdoptionPlan {
 }
 
 impl AdoptionPlan {
-    fn write_workload_section(&self, page: &mut Page<'_>, entry: &WorkloadPlan, width: usize) -> io::Result<()> {
+    fn write_workload_section(
+        &self,
+        page: &mut Page<'_>,
+        entry: &WorkloadPlan,
+        pod_name_width: usize,
+    ) -> io::Result<()> {
         let name = to_printable_line(&entry.subject.workload_ref().to_string());
         let heading = format!("{BOLD}{name}{BOLD:#}: {}", to_printable_line(&entry.decision.message));
         if !self.is_undo && page.fits_terminal_width(&heading) {

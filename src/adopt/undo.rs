@@ -33,7 +33,7 @@ impl AdoptionPlan {
         Self { is_undo: true, ..self }
     }
 
-    /// Summarises the changes that [`AdoptionPlan::undo`] would make; `None` if there are none.
+    /// Summarises the changes that [`AdoptionPlan::undo_adoptions`] would make; `None` if there are none.
     pub(crate) fn summarise_pending_undo(&self) -> Option<String> {
         let workloads = format_count_with_noun(self.entries.len(), "workload");
         let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
@@ -135,7 +135,7 @@ impl WorkloadPlan {
 }
 
 /// Finds the record of a maxmemory that `adopt` set, and that the server still runs with or may have in its
-/// configuration file. Fails if that can't be determined.
+/// configuration file. Returns `None` if there is nothing to undo, and an error if that can't be determined.
 pub(super) fn find_maxmemory_record_to_undo(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
@@ -195,8 +195,8 @@ async fn rewrite_config_file_if_it_has_maxmemory(
         ),
         records: vec![SetMaxmemory { run: run.clone(), rewrites: Some(count), ..record.clone() }],
     };
-    // If the rewrite count can't be read, `u64::MAX` is recorded, so that no later count passes as a rewrite by the
-    // user.
+    // If the server's count of `CONFIG REWRITE` calls can't be read, `u64::MAX` is recorded. The next `--undo` then
+    // can't mistake a higher count for proof that the user has rewritten the file.
     let rewrites = writer.query_config_rewrites().await.map_err(|error| to_unfinished(error, u64::MAX))?;
     let is_stored = match record.rewrites {
         _ if has_come_back => true,

@@ -23,7 +23,8 @@ enum WriteCommand {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum RequiredHeadroom {
     ForGrowth,
-    /// The data only has to fit. This is enough for a server that had the same maxmemory before.
+    /// No headroom is required: the data only has to fit. This is enough for a server that had the same maxmemory
+    /// before.
     OnlyCurrentData,
 }
 
