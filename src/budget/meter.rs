@@ -6,8 +6,8 @@ use super::review::{Budget, MAX_WORK};
 
 /// The most bytes that may be allocated to read one object. Well-known Helm charts need half of this.
 const MAX_MEMORY: usize = 3 << 19;
-/// The most work for all sidecar scripts of one object together. Each script is run twice: as the sidecar's start, and
-/// beside the server.
+/// The most work for all sidecar scripts of one object together. Each script is interpreted twice: as the sidecar's own
+/// start script, and for its effects on the Redis server beside it.
 const MAX_SIDECAR_WORK: usize = 3 * MAX_WORK;
 /// The number of written bytes that count as one unit of work, since writing is faster than parsing.
 const WRITTEN_BYTES_PER_WORK_UNIT: usize = 4;
@@ -22,20 +22,21 @@ pub const NEEDS: &str = "scripts and configuration files that take less to read"
 #[derive(Debug)]
 pub struct Meter {
     review: Option<Budget>,
-    /// The work that remains for this object.
+    /// The units of work that may still be spent on reading this object.
     work: Cell<usize>,
     memory: Cell<usize>,
-    /// The work that remains for sidecar scripts, which have a separate budget.
+    /// The units of work that may still be spent on interpreting sidecar scripts, which have a separate budget.
     sidecar_work: Cell<usize>,
     sidecar_memory: Cell<usize>,
-    /// The lowest value that `memory` has reached, from which [`Meter::measure`] computes the peak usage.
+    /// The lowest that the remaining memory budget has been, in bytes. [`Meter::measure`] computes the peak usage from
+    /// it.
     least_memory: Cell<usize>,
     /// True if [`Meter::reuse`] has tried to use a cached result.
     has_tried_cache: Cell<bool>,
     ran_out_with_cache: Cell<bool>,
     /// The work that has not yet been charged to the review's shared budget.
     work_not_charged_to_review: Cell<usize>,
-    /// The work that the shell interpreter's shortcuts have saved.
+    /// The units of work that the shell interpreter's shortcuts have avoided, and that were therefore not charged.
     skipped: Cell<usize>,
     state: Cell<State>,
 }
@@ -43,11 +44,11 @@ pub struct Meter {
 /// The work and memory that one call of [`Meter::measure`] has used.
 #[derive(Debug, Clone, Copy)]
 pub struct Cost {
-    /// The work, in the units of [`Meter::work`].
+    /// The work that the measured call used. One unit is the time to examine one byte.
     pub work: usize,
-    /// The bytes that were still allocated at the end.
+    /// The bytes that were still allocated when the measured call returned.
     kept: usize,
-    /// The most bytes that were allocated at any time.
+    /// The most bytes that were allocated at any time during the measured call.
     peak: usize,
     skipped: usize,
 }
@@ -142,7 +143,7 @@ impl Meter {
         self.ran_out_with_cache.get()
     }
 
-    /// Records work that a shortcut has avoided. The work is not charged.
+    /// Records work that a shortcut of the shell interpreter has avoided. The work is not charged to the budget.
     pub(crate) fn record_work_saved_by_shortcut(&self, work: usize) {
         self.skipped.update(|skipped| skipped.saturating_add(work));
     }
@@ -160,13 +161,13 @@ impl Meter {
         }
     }
 
-    /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_since`].
+    /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_of_object_budget_since`].
     pub(crate) fn remaining_budget(&self) -> usize {
         self.work.get() + self.memory.get() * MAX_WORK.div_ceil(MAX_MEMORY)
     }
 
     /// Returns true if about an eighth of an object's budget has been used since `remaining_before` was taken from
-    /// [`Self::remaining_budget`].
+    /// [`Self::remaining_work_and_memory_as_one_number`].
     pub(crate) fn has_used_an_eighth_since(&self, remaining_before: usize) -> bool {
         remaining_before.saturating_sub(self.remaining_budget()) > MAX_WORK / 8
     }
@@ -201,7 +202,7 @@ impl Meter {
         fits
     }
 
-    /// Returns freed memory to the budget.
+    /// Credits `bytes` of freed memory to the object's remaining memory budget.
     pub fn give_back(&self, bytes: usize) {
         self.memory.set(self.memory.get().saturating_add(bytes).min(MAX_MEMORY));
     }

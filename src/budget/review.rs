@@ -16,7 +16,7 @@ pub struct Budget(Arc<Left>);
 
 #[derive(Debug)]
 struct Left {
-    /// The remaining work, in the units of [`Meter::work`](super::Meter::work).
+    /// The work that the review may still spend. One unit is the time to examine one byte.
     work: AtomicUsize,
     is_spent: AtomicBool,
 }

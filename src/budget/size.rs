@@ -3,7 +3,8 @@
 
 use std::hash::{Hash, Hasher};
 
-/// The overhead that is counted for each number, enum tag and length. It covers padding, pointers and spare capacity.
+/// The bytes that a memory estimate adds for each number, enum tag and length in a value, to cover padding, pointers
+/// and spare capacity.
 const FIELD_BYTES: usize = 24;
 
 /// Estimates the bytes that a value takes, including its heap data. Data that it references twice is counted twice.
