@@ -30,10 +30,11 @@ pub enum EvalError {
     /// The function of this name could not handle its argument.
     #[error("`{0}` can't read its argument")]
     Argument(String),
-    /// Any other failure of a custom rule.
+    /// A custom rule's expression failed for a reason that no other variant covers, such as operands of mismatched
+    /// types.
     #[error("its values don't fit together")]
     Mismatch,
-    /// Any other failure of a match condition.
+    /// A webhook's match condition failed for a reason that no other variant covers, such as a value of the wrong type.
     #[error("a value is of another type than it expects")]
     UnexpectedType,
 }

@@ -17,7 +17,7 @@ use super::rewrite::{rewrite_has_macros_as_null_checks, rewrite_map_lookups_as_f
 use super::syntax::explain_syntax_error;
 use super::types::Type;
 
-/// The longest expression, in bytes.
+/// The greatest allowed length of a CEL expression's text, in bytes.
 const MAX_EXPRESSION_BYTES: usize = 2048;
 /// The most tokens in an expression. At worst each token adds a level of nesting to the parser's stack.
 const MAX_TOKENS: usize = 600;
@@ -66,14 +66,14 @@ impl CelExpression {
         language: &CelLanguage,
         text: &str,
         used_for: ExpressionRole,
-        condition: Option<&Self>,
+        rule_condition: Option<&Self>,
     ) -> Result<Self, CompileError> {
         check_length_and_token_limits(language, text)?;
         let failed = || CompileError::without_position("it can't be read");
         thread::scope(|scope| {
             let parser = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
             let parser_thread = parser
-                .spawn_scoped(scope, || Self::parse_and_type_check(language, text, used_for, condition))
+                .spawn_scoped(scope, || Self::parse_and_type_check(language, text, used_for, rule_condition))
                 .map_err(|_| failed())?;
             parser_thread.join().map_err(|_| failed())?
         })
@@ -83,13 +83,14 @@ impl CelExpression {
         language: &CelLanguage,
         text: &str,
         used_for: ExpressionRole,
-        condition: Option<&Self>,
+        rule_condition: Option<&Self>,
     ) -> Result<Self, CompileError> {
         let parsed = language.build_parser().parse_with_source_info(text);
         let (mut node, source) =
             parsed.map_err(|errors| explain_syntax_error(text, &errors, language.schema.example))?;
         rewrite_map_lookups_as_field_selections(&mut node, language.schema.fields);
-        let non_null_paths = condition.map(|condition| condition.non_null_paths_if_false.clone()).unwrap_or_default();
+        let non_null_paths =
+            rule_condition.map(|condition| condition.non_null_paths_if_false.clone()).unwrap_or_default();
         let mut checker = TypeChecker::new(language, used_for);
         let checked = checker.check_root_expression(&node, non_null_paths).map_err(|error| CompileError {
             at: find_node_position(text, &source, error.node),
@@ -116,7 +117,7 @@ impl CelExpression {
             keys: checker.keys,
             non_null_paths_if_false: set_where_false,
         };
-        expression.test_on_sample_models(language, condition)?;
+        expression.test_on_sample_models(language, rule_condition)?;
         Ok(expression)
     }
 

@@ -14,7 +14,7 @@ pub(crate) const FORMAT_QUANTITY: &str = "formatQuantity";
 pub(crate) trait QuantityFormat: 'static {
     /// Parses a quantity such as `512Mi` to whole units; `None` if the text is not a quantity.
     fn parse(text: &str) -> Option<i64>;
-    /// Formats a number of units as a quantity, such as `512Mi`.
+    /// Formats a number of units as a Kubernetes quantity, such as `512Mi`; `None` if the number can't be formatted.
     fn format(units: i64) -> Option<String>;
 }
 

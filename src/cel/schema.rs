@@ -9,7 +9,7 @@ pub(crate) struct CelSchema {
     pub(crate) variable: &'static str,
     /// The top-level fields of the variable.
     pub(crate) fields: &'static [SchemaField],
-    /// The path of a nullable field, which error messages use as an example.
+    /// The path of one nullable field of the schema, which error messages show as an example inside `has(…)`.
     pub(crate) example: &'static str,
     /// Builds the suggestion at the end of an error message, from an unknown name and the list of valid names.
     pub(crate) hint: fn(&str, &[&str]) -> String,
@@ -20,7 +20,8 @@ pub(crate) struct CelSchema {
 /// A model on which every expression is test-run, to catch type errors that the type checker has missed.
 #[derive(Debug, Clone)]
 pub(crate) struct SampleModel {
-    /// The description that follows the variable's name in an error message, such as `in which nothing is set`.
+    /// The sample's description for error messages, such as `in which nothing is set`. It follows the CEL variable's
+    /// name.
     pub(crate) name: &'static str,
     pub(crate) model: Value,
     /// The names of the facts that are unknown in this sample.
@@ -34,9 +35,10 @@ pub(crate) struct SchemaField {
     pub(crate) kind: FieldType,
     /// True if the field is null when it is unset.
     pub(crate) nullable: bool,
-    /// The name of the fact that makes this field unknown; `None` if the fact has the field's own name.
+    /// The name of the model's fact that this field comes from. The field is unknown whenever that fact is. `None`
+    /// means that the fact has the field's own name.
     pub(crate) fact: Option<&'static str>,
-    /// The string value that marks this field as unknown in the model's JSON.
+    /// The string that stands for "unknown" as this field's value in the model's JSON; `None` if no string does.
     pub(crate) unknown_marker: Option<&'static str>,
     /// True if the field may contain a password, so that message expressions may not read it.
     pub(crate) secret: bool,
@@ -118,7 +120,8 @@ impl CelSchema {
 }
 
 impl SchemaField {
-    /// Returns the name of the fact that makes this field unknown, which by default is the field's own name.
+    /// Returns the name of the model's fact that this field comes from, which by default is the field's own name. The
+    /// field is unknown whenever that fact is.
     pub(crate) fn fact(&self) -> &'static str {
         self.fact.unwrap_or(self.name)
     }

@@ -14,7 +14,8 @@ pub(crate) enum Type {
     /// A string of at most this many bytes.
     Text(u64),
     Null,
-    /// An integer or a string, which expressions may only compare for equality.
+    /// A value that is either an integer or a string, such as a probe's port. Expressions may only compare it for
+    /// equality.
     IntOrString,
     /// A list with this element type and at most this many elements.
     List(Box<Type>, u64),

@@ -93,7 +93,8 @@ fn is_short_lowercase_keyword(text: &str) -> bool {
         && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }
 
-/// The top-level CEL variable. It is behind an `Arc` because the interpreter copies the values that it loops over.
+/// The value of the top-level CEL variable, such as `workload`. It is behind an `Arc`, so that the interpreter's copies
+/// in loops are cheap.
 #[derive(Debug, Clone)]
 struct Root<'v>(Arc<CelMap<'v>>);
 

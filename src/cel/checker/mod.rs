@@ -41,7 +41,8 @@ struct NullablePath {
 }
 
 impl CheckError {
-    /// Returns the error message. For a missing null check, it suggests a guard that suits a condition or a message.
+    /// Returns the error message. For a missing null check, it suggests `has(x) && …` in a rule's condition, and
+    /// `has(x) ? … : ''` in its message expression.
     pub(crate) fn format_message(&self, used_for: ExpressionRole) -> String {
         match (&self.nullable_path, used_for) {
             (None, _) => self.reason.clone(),
@@ -176,7 +177,8 @@ impl TypeChecker<'_> {
         Ok(TypeAndCost { ty: if is_non_null { ty.without_null() } else { ty }, cost: operand.cost + list_cost + 1 })
     }
 
-    /// Extends a null error by the selected field. If `a` may be null in `a.b.c`, the error then suggests `has(a.b.c)`.
+    /// Extends the path in a "can be null" error by the selected field. If `a` may be null in `a.b.c`, the error then
+    /// suggests the guard `has(a.b.c)`.
     fn extend_null_error_with_selected_field(
         &mut self,
         mut error: CheckError,

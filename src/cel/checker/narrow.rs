@@ -74,10 +74,10 @@ fn combine_non_null_paths(
     left: &IdedExpr,
     right: &IdedExpr,
     condition_result: bool,
-    applies_to_both: bool,
+    both_have_result: bool,
 ) -> BTreeSet<String> {
     let (left, right) = (infer_non_null_paths(left, condition_result), infer_non_null_paths(right, condition_result));
-    if applies_to_both { left.union(&right).cloned().collect() } else { left.intersection(&right).cloned().collect() }
+    if both_have_result { left.union(&right).cloned().collect() } else { left.intersection(&right).cloned().collect() }
 }
 
 fn list_operand_paths(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
