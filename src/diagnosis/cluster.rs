@@ -46,8 +46,8 @@ fn has_no_peers_and_no_slots(node: &RedisInstance) -> bool {
     knows_no_other_node(node) && read_cluster_info_number(node, "cluster_slots_assigned") == 0
 }
 
-/// Returns false if one of the Cluster's masters may be among the servers that did not answer. Nodes in other workloads
-/// are assumed to be the masters of further shards.
+/// Returns false if one of the Cluster's masters may be among the servers that did not answer. Known nodes outside this
+/// set of servers are assumed to be the masters of further shards.
 pub(super) fn are_all_masters_accounted_for(set: &ServerSet) -> bool {
     let highest = |name| set.servers.iter().map(|node| read_cluster_info_number(node, name)).max().unwrap_or(0);
     let count = |nodes: usize| u64::try_from(nodes).unwrap_or(u64::MAX);
@@ -69,7 +69,8 @@ pub(super) fn are_all_masters_accounted_for(set: &ServerSet) -> bool {
 
 pub(super) fn diagnose_cluster(set: &ServerSet) -> Option<Diagnosis> {
     let all = set.filter_servers(|node| node.response == QueryOutcome::Answered);
-    // A node that has lost its nodes.conf claims the slots of the keys that it has loaded.
+    // A node that has lost its nodes.conf claims the slots of the keys that it has loaded. So once a Cluster is formed,
+    // a node without peers counts as unjoined even if it has slots.
     let is_formed = all.iter().any(|node| !knows_no_other_node(node) && count_unassigned_slots(node) == 0);
     let (outside, nodes): (Vec<&RedisInstance>, Vec<&RedisInstance>) =
         all.iter().partition(|node| has_no_peers_and_no_slots(node) || (is_formed && knows_no_other_node(node)));
@@ -79,7 +80,8 @@ pub(super) fn diagnose_cluster(set: &ServerSet) -> Option<Diagnosis> {
     if nodes.iter().any(|node| count_unreachable_slots(node) > 0) {
         return diagnose_unreachable_slots(set, &nodes);
     }
-    // A joining node has no keys, and receives the slot assignments a moment later.
+    // A joining node has no keys, and receives the slot assignments a moment later. So unassigned slots are a fault
+    // only if all nodes report them, or a node with keys does.
     let lacking: Vec<&&RedisInstance> = nodes.iter().filter(|node| count_unassigned_slots(node) > 0).collect();
     if lacking.len() == nodes.len() || lacking.iter().any(|node| node.sum_keyspace_counter("keys") > 0) {
         return diagnose_unassigned_slots(set, &all);
@@ -94,8 +96,8 @@ pub(super) fn diagnose_cluster(set: &ServerSet) -> Option<Diagnosis> {
         .or_else(|| nodes.iter().any(is_joining).then(|| Diagnosis::unknown("a node is joining the Cluster")))
 }
 
-/// Diagnoses the nodes that have not joined the Cluster. A new node gets a grace period, unless a Service already sends
-/// clients to it.
+/// Diagnoses the nodes that have not joined the Cluster; `None` if there are none. A new node gets a grace period,
+/// unless a Service already sends clients to it.
 fn diagnose_unjoined_nodes(
     set: &ServerSet,
     joined: &[&RedisInstance],
@@ -279,7 +281,8 @@ fn diagnose_unreachable_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Opti
     Some(if set.stopped_servers().is_empty() { diagnosis.with_recovery_step(cure) } else { diagnosis })
 }
 
-/// Returns the step that promotes the most up-to-date replica of each lost master; `None` if no replica qualifies.
+/// Returns the step that promotes the most up-to-date replica of each lost master; `None` if no replica has ever
+/// synced, or if the replicas of one master have different replication IDs.
 fn plan_replica_takeover(mut orphaned_replicas: Vec<&RedisInstance>) -> Option<RecoveryStep> {
     orphaned_replicas.retain(|replica| !replica.answers.has_never_synced());
     orphaned_replicas.sort_by_key(|replica| {
@@ -334,14 +337,14 @@ fn diagnose_cluster_partition(most_isolated: &RedisInstance, nodes: &[&RedisInst
     Diagnosis::outage(OutageCause::NodesCutOff, message).with_recovery_step(cure)
 }
 
-/// Returns the step that sends `CLUSTER MEET` to `node` for each of `others`. The node then gossips the addresses to
-/// the rest.
-fn plan_cluster_meet(node: &RedisInstance, others: &[&RedisInstance]) -> RecoveryStep {
+/// Returns the step that introduces `new_peers` to `node` with `CLUSTER MEET`. The node then gossips their addresses to
+/// the rest of the Cluster.
+fn plan_cluster_meet(node: &RedisInstance, new_peers: &[&RedisInstance]) -> RecoveryStep {
     let mut actions = Vec::new();
-    for other in others.iter().filter(|other| other.name != node.name) {
-        let Some(address) = other.address_known_to_peers() else { continue };
-        let bus = other.announced_port("cluster-announce-bus-port").or_else(|| other.announced_port("cluster-port"));
-        let bus = bus.unwrap_or(other.target.port.saturating_add(BUS_OFFSET));
+    for peer in new_peers.iter().filter(|peer| peer.name != node.name) {
+        let Some(address) = peer.address_known_to_peers() else { continue };
+        let bus = peer.announced_port("cluster-announce-bus-port").or_else(|| peer.announced_port("cluster-port"));
+        let bus = bus.unwrap_or(peer.target.port.saturating_add(BUS_OFFSET));
         actions.push(node.build_redis_command(&[
             "CLUSTER",
             "MEET",

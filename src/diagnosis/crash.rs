@@ -18,7 +18,7 @@ const START_FIELDS: [&str; 4] = ["image", "command", "args", "env"];
 /// A crashing container in one Pod, with the context that is needed to choose a recovery step.
 pub(crate) struct CrashingContainer<'a> {
     pub(crate) workload: &'a Workload,
-    /// The object that the workload was read from.
+    /// The Kubernetes object, as JSON, that the crashing container's workload was read from.
     pub(crate) object: &'a Value,
     /// The object that the user edits: the workload itself, or its operator's custom resource.
     pub(crate) resource: &'a ObjectRef,
@@ -41,7 +41,8 @@ pub(crate) struct PreviousRevision {
 }
 
 impl CrashingContainer<'_> {
-    /// Returns an explanation if the current image can't read the data that the previous revision's image wrote.
+    /// Returns an explanation if the current image can't read the RDB data that the previous revision's image left on
+    /// the volume; otherwise `None`.
     pub(crate) fn explain_if_image_cannot_read_old_data(&self) -> Option<String> {
         let (old, new) = (
             parse_image_version(self.image_in_previous_revision()?)?,
@@ -71,7 +72,8 @@ impl CrashingContainer<'_> {
             .is_some_and(|template| template.pointer("/spec/securityContext/fsGroup").is_some())
     }
 
-    /// Returns the first recovery step for a fault; `None` if the user has to decide.
+    /// Returns the first recovery step for the cause of a crash; `None` if there is no safe step, so that the user has
+    /// to decide.
     pub(crate) fn find_recovery_step(&self, fault: OutageCause) -> Option<RecoveryStep> {
         let follows_change = self.previous.as_ref().is_some_and(|previous| previous.ended_at_failure);
         let has_other_image =
@@ -119,8 +121,8 @@ impl CrashingContainer<'_> {
         old != self.workload.template.find(self.object).and_then(|template| template.pointer(pointer))
     }
 
-    /// Returns the step that reverts a configuration change. `kubectl rollout undo` restores no ConfigMap or Secret, so
-    /// it is advised only if the Pod template alone has changed.
+    /// Returns the step that reverts a configuration change; `None` if no change is found. `kubectl rollout undo`
+    /// restores no ConfigMap or Secret, so it is advised only if the Pod template alone has changed.
     fn plan_configuration_revert(&self) -> Option<RecoveryStep> {
         let (old, new) = (self.container_in_previous_revision()?, self.container.at.find(self.object)?);
         let has_start_changed = START_FIELDS.iter().any(|field| old.get(field) != new.get(field));
@@ -274,11 +276,12 @@ impl CrashingContainer<'_> {
     }
 
     /// Returns the commands that run a script in the server's data directory, as the server's user, in an ephemeral
-    /// container.
+    /// container; `None` if the data volume is unknown or mounted with a subpath. The script's argument is the `CLUSTER
+    /// NODES` output of `cluster_nodes_source`, if that is given.
     fn build_commands_to_run_script_in_data_dir(
         &self,
         script: String,
-        peer: Option<ServerEndpoint>,
+        cluster_nodes_source: Option<ServerEndpoint>,
     ) -> Option<Vec<RecoveryCommand>> {
         let storage = self.container.storage.as_ref()?;
         let mount = storage.volume.value()?.mount.find(self.object)?;
@@ -291,7 +294,8 @@ impl CrashingContainer<'_> {
             fields["securityContext"] = context.clone();
         }
         let (pod, image) = (self.pod.clone(), self.container.image.clone());
-        let mut actions = vec![RecoveryCommand::Debug { pod, image, fields, script, peer: peer.map(Box::new) }];
+        let mut actions =
+            vec![RecoveryCommand::Debug { pod, image, fields, script, peer: cluster_nodes_source.map(Box::new) }];
         // Deleting the Pod avoids waiting for the kubelet's restart back-off of up to five minutes.
         if persists_data_on_claim(self.container) && self.workload.object.kind != "Pod" {
             actions.push(RecoveryCommand::kubectl_command("delete", self.pod, &[]));

@@ -7,10 +7,10 @@ use crate::kubernetes::ObjectRef;
 /// A recovery step for an outage: the advice, the commands to run, and the data that may be lost.
 #[derive(Debug, Clone)]
 pub(crate) struct RecoveryStep {
-    /// A description of the data that the step loses or puts at risk.
+    /// A description of the data that the recovery step loses or puts at risk; `None` if it risks none.
     pub(crate) data_loss: Option<String>,
     pub(crate) advice: String,
-    /// The commands to run, in order; empty if the user has to decide.
+    /// The commands that carry out the recovery step, in order; empty if the step is only advice for the user.
     pub(crate) actions: Vec<RecoveryCommand>,
     /// The commands that later revert the step, if its change is only meant to be temporary.
     pub(crate) undo: Vec<RecoveryCommand>,
@@ -23,7 +23,7 @@ pub(crate) enum RecoveryCommand {
         to: ServerEndpoint,
         words: Vec<String>,
     },
-    /// Sends a command whose last argument is the password of another server.
+    /// Sends a Redis command whose last argument is the password of another server, such as `SENTINEL SET … auth-pass`.
     SendPassword {
         to: ServerEndpoint,
         words: Vec<String>,
@@ -33,7 +33,7 @@ pub(crate) enum RecoveryCommand {
     KeepCopy {
         of: ServerEndpoint,
     },
-    /// Waits as long as the server's `INFO` contains `line`.
+    /// Polls a server's `INFO`, and waits for as long as it contains a given line, such as `loading:1`.
     WaitWhile {
         on: ServerEndpoint,
         line: &'static str,
@@ -57,14 +57,15 @@ pub(crate) enum RecoveryCommand {
         object: ObjectRef,
         arguments: Vec<String>,
     },
-    /// Runs a script in an ephemeral container that has these `fields`, because `kubectl exec` needs a running
-    /// container.
+    /// Runs a script in an ephemeral container, with `kubectl debug`, because `kubectl exec` needs a running container.
+    /// `fields` is added to the ephemeral container's spec.
     Debug {
         pod: ObjectRef,
         image: String,
         fields: Value,
         script: String,
-        /// The Cluster node whose `CLUSTER NODES` output is passed to the script as its argument.
+        /// The Cluster node whose `CLUSTER NODES` output is passed to the repair script; `None` if the script takes no
+        /// argument.
         peer: Option<Box<ServerEndpoint>>,
     },
 }
@@ -72,7 +73,7 @@ pub(crate) enum RecoveryCommand {
 /// The connection details with which a user can send commands to a server.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ServerEndpoint {
-    /// The host that the user named; empty if the server is reached with `kubectl exec` in its Pod.
+    /// The server's host as the user gave it; empty if the server is reached with `kubectl exec` in its Pod.
     pub(crate) host: String,
     pub(crate) port: u16,
     pub(crate) console: Option<ContainerCli>,
@@ -86,7 +87,7 @@ pub(crate) struct ContainerCli {
     pub(crate) pod: ObjectRef,
     pub(crate) container: String,
     pub(crate) program: String,
-    /// The client's command-line options for TLS and for the ACL user.
+    /// The options for TLS and for the ACL user that `redis-cli`, or its equivalent, needs for this server.
     pub(crate) options: Vec<String>,
     pub(crate) password: Option<PasswordSource>,
     /// The server's data directory, if that is known.
@@ -109,7 +110,7 @@ impl RecoveryStep {
         Self::new(advice, Vec::new())
     }
 
-    /// Returns true if the step changes a field that the user's next deployment would overwrite.
+    /// Returns true if the step changes a Kubernetes object in a way that the user's next deployment would overwrite.
     pub(crate) fn changes_field_set_by_manifest(&self) -> bool {
         self.actions.iter().any(|action| {
             let RecoveryCommand::Kubectl { verb, object, .. } = action else { return false };

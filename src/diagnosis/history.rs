@@ -52,7 +52,8 @@ pub(super) fn have_same_replication_id(servers: &[&RedisInstance]) -> bool {
     servers.iter().all(|server| Some(server.info_text("master_replid")) == first)
 }
 
-/// Chooses the server that should become the only master; `None` if every choice may lose data that matters.
+/// Chooses the server that should become the only master; `None` if every choice may overwrite data that only another
+/// server has.
 pub(super) fn choose_master_that_preserves_data<'a>(set: &ServerSet<'a>) -> Option<&'a RedisInstance> {
     let mut candidates = set.masters();
     if candidates.is_empty() {
@@ -90,8 +91,8 @@ fn can_master_safely_overwrite_server(set: &ServerSet, master: &RedisInstance, s
     }
 }
 
-/// Returns true if most Sentinels report this server as master. Without Sentinels, true if a Service sends it the
-/// writes.
+/// Returns true if clients write to this server: most Sentinels report it as master or, without Sentinels, it is the
+/// only master behind a Service for writes.
 fn is_master_used_by_clients(set: &ServerSet, server: &RedisInstance) -> bool {
     if set.sentinel_views.is_empty() {
         return is_only_master_behind_write_service(set, server);

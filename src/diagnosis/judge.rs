@@ -9,17 +9,18 @@ use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
 
-/// Returns the verdict of each set of servers, by the set's main workload. A workload with several sets, such as
-/// Sentinels that monitor several unknown masters, gets the worst verdict.
-pub(crate) fn diagnose_all_server_sets(members: &[RedisInstance]) -> BTreeMap<ObjectRef, ServerSetVerdict> {
+/// Returns the verdict of each set of servers, keyed by the set's main workload, which is preferably the one with the
+/// master. A workload with several sets, such as Sentinels that monitor several unknown masters, gets the worst
+/// verdict.
+pub(crate) fn diagnose_all_server_sets(instances: &[RedisInstance]) -> BTreeMap<ObjectRef, ServerSetVerdict> {
     let mut by_namespace: BTreeMap<&str, Vec<&RedisInstance>> = BTreeMap::new();
-    for member in members {
-        by_namespace.entry(&member.shape.object.namespace).or_default().push(member);
+    for instance in instances {
+        by_namespace.entry(&instance.shape.object.namespace).or_default().push(instance);
     }
     let mut verdicts: BTreeMap<ObjectRef, ServerSetVerdict> = BTreeMap::new();
-    for set in by_namespace.values().flat_map(|members| group_into_server_sets(members)) {
-        let lead = set.servers_and_sentinels().min_by_key(|member| {
-            (member.is_sentinel, !member.shape.must_contain_master(), member.shape.master_hosts.len())
+    for set in by_namespace.values().flat_map(|instances| group_into_server_sets(instances)) {
+        let lead = set.servers_and_sentinels().min_by_key(|instance| {
+            (instance.is_sentinel, !instance.shape.must_contain_master(), instance.shape.master_hosts.len())
         });
         let Some(workload) = lead.map(|lead| lead.shape.object.clone()) else { continue };
         let diagnosis = diagnose_server_set(&set);
@@ -28,7 +29,7 @@ pub(crate) fn diagnose_all_server_sets(members: &[RedisInstance]) -> BTreeMap<Ob
             continue;
         }
         let mut others: BTreeSet<ObjectRef> =
-            set.servers_and_sentinels().map(|member| member.shape.object.clone()).collect();
+            set.servers_and_sentinels().map(|instance| instance.shape.object.clone()).collect();
         others.remove(&workload);
         verdicts
             .insert(workload.clone(), ServerSetVerdict { workload, others: others.into_iter().collect(), diagnosis });
@@ -86,8 +87,8 @@ fn diagnose_non_cluster_set(set: &ServerSet) -> Vec<Diagnosis> {
         diagnoses.extend(writes.filter(|diagnosis| diagnosis.fault != Some(OutageCause::TooFewReplicas)));
         return diagnoses;
     }
-    // A master that refuses writes often makes its Pod unready and Sentinels report it down, so the refusal comes
-    // first.
+    // A master that refuses writes often makes its Pod unready and Sentinels report it down. So with a single master,
+    // the refused writes are listed first, as the cause.
     if masters.len() == 1 {
         diagnoses.extend(writes.chain(roles));
     } else {

@@ -16,24 +16,25 @@ const MAX_HOST_LENGTH: usize = 253;
 /// A Redis server or Sentinel that is running, or should be.
 #[derive(Debug, Clone)]
 pub(crate) struct RedisInstance {
-    /// The name of the member's Pod, or the address at which the member was queried.
+    /// The name of the Redis instance's Pod, or the address at which the instance was queried.
     pub(crate) name: String,
     pub(crate) shape: Arc<DeclaredSetup>,
     pub(crate) is_sentinel: bool,
     pub(crate) response: QueryOutcome,
     pub(crate) answers: Answers,
-    /// The peer addresses in a Cluster node's table; empty unless the node misses slots and supports `CLUSTER SHARDS`.
+    /// The addresses of the other nodes that a Cluster node knows. They are read only if some slots have no reachable
+    /// master, and the node supports `CLUSTER SHARDS`; otherwise the list is empty.
     pub(crate) peers: Vec<HostPort>,
-    /// The member's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
+    /// The instance's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
     pub(crate) announced: Fields,
     pub(crate) target: ServerEndpoint,
     pub(crate) pod: Option<InstancePod>,
     /// The lower of the running container's memory limit and the limit in the Pod template, in bytes.
     pub(crate) limit: Option<u64>,
     pub(crate) certificate_file: Option<String>,
-    /// True if `CONFIG` is renamed or disabled.
+    /// True if the server's `CONFIG` command is renamed or disabled.
     pub(crate) lacks_config: bool,
-    /// True if nothing listens on the member's port, or if the member did not answer in time.
+    /// True if nothing listens on the instance's port, or if the instance did not answer in time.
     pub(crate) is_silent: bool,
 }
 
@@ -53,7 +54,8 @@ pub(crate) enum QueryOutcome {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RejectionReason {
     Loading,
-    /// The server is stuck in a script. The text is the command, such as `SCRIPT`, whose `KILL` subcommand stops it.
+    /// The server is stuck in a script. The string is the Redis command, such as `SCRIPT`, whose `KILL` subcommand
+    /// stops the script.
     Busy(&'static str),
     NoFreeConnection,
     CertificateExpired,
@@ -68,7 +70,7 @@ pub(crate) struct InstancePod {
     pub(crate) is_ready: bool,
 }
 
-/// A host and a port that are safe to print.
+/// A host and a port. A host from a server's reply has been validated, so it is safe to print.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HostPort {
     pub(super) host: String,
@@ -76,12 +78,12 @@ pub(crate) struct HostPort {
 }
 
 impl HostPort {
-    /// Reads an address from two fields of a server's reply. The reply is untrusted, so an invalid host name becomes
-    /// `?`.
-    pub(crate) fn from_reply_fields(fields: &Fields, host: &str, port: &str) -> Option<Self> {
-        let host = fields.text(host)?;
+    /// Reads an address from two fields of a server's reply; `None` if a field is missing or the port is invalid. The
+    /// reply is untrusted, so an invalid host name becomes `?`.
+    pub(crate) fn from_reply_fields(fields: &Fields, host_field: &str, port_field: &str) -> Option<Self> {
+        let host = fields.text(host_field)?;
         let host = if is_valid_host_name(host) { host } else { "?" };
-        Some(Self { host: host.to_owned(), port: fields.text(port)?.parse().ok()? })
+        Some(Self { host: host.to_owned(), port: fields.text(port_field)?.parse().ok()? })
     }
 }
 
@@ -97,11 +99,11 @@ impl fmt::Display for HostPort {
 }
 
 impl RedisInstance {
-    /// Creates a member without any replies, Pod or connection details.
-    pub(crate) fn new(name: String, shape: &Arc<DeclaredSetup>, response: QueryOutcome) -> Self {
+    /// Creates an instance without any replies, Pod or connection details.
+    pub(crate) fn new(name: String, declared_setup: &Arc<DeclaredSetup>, response: QueryOutcome) -> Self {
         Self {
             name,
-            shape: Arc::clone(shape),
+            shape: Arc::clone(declared_setup),
             is_sentinel: false,
             response,
             answers: Answers::default(),
@@ -156,15 +158,15 @@ impl RedisInstance {
         HostPort::from_reply_fields(&self.answers.info, "master_host", "master_port")
     }
 
-    /// Returns true if this server replicates from `other`, or is configured to.
-    pub(super) fn is_replica_of(&self, other: &Self) -> bool {
+    /// Returns true if this server replicates from `upstream_server`, or is configured to.
+    pub(super) fn is_replica_of(&self, upstream_server: &Self) -> bool {
         let Some(upstream) = self.master_address() else { return false };
         let history = self.info_text("master_replid");
-        other.has_address(&upstream)
+        upstream_server.has_address(&upstream)
             || (self.is_master_link_up()
-                && other.is_master()
+                && upstream_server.is_master()
                 && !history.is_empty()
-                && history == other.info_text("master_replid"))
+                && history == upstream_server.info_text("master_replid"))
     }
 
     /// Sums a keyspace counter of `INFO`, `keys` or `expires`, over all of the server's databases.
@@ -178,8 +180,8 @@ impl RedisInstance {
         sum
     }
 
-    /// Returns the address at which other servers reach this member; `None` if it was queried through the user's own
-    /// tunnel.
+    /// Returns the address at which other servers reach this instance; `None` if it is unknown, as when the instance
+    /// was queried through the user's own tunnel.
     pub(super) fn address_known_to_peers(&self) -> Option<HostPort> {
         let direct = self.address_ignoring_announce_directives()?;
         let role = if self.info_number("cluster_enabled") == 1 { "cluster" } else { "replica" };
@@ -225,7 +227,7 @@ impl RedisInstance {
         self.build_redis_command(&["CONFIG", "SET", directive, value])
     }
 
-    /// Returns the command that shows the member's log, or its `INFO` if the member's container is unknown.
+    /// Returns the command that shows the instance's log, or its `INFO` if the instance's container is unknown.
     pub(super) fn build_logs_or_info_command(&self) -> RecoveryCommand {
         match &self.target.console {
             Some(console) => {
@@ -236,9 +238,9 @@ impl RedisInstance {
     }
 }
 
-/// Formats the members' names for a message: `a`, `a and b`, or `a and 2 more`.
-pub(super) fn format_instance_names(members: &[&RedisInstance]) -> String {
-    match members {
+/// Formats the instances' names for a message: `a`, `a and b`, or `a and 2 more`.
+pub(super) fn format_instance_names(instances: &[&RedisInstance]) -> String {
+    match instances {
         [] => String::new(),
         [only] => only.name.clone(),
         [first, second] => format!("{} and {}", first.name, second.name),

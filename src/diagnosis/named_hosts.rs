@@ -40,8 +40,8 @@ pub(super) fn list_hosts_in_scripts_and_settings(
     hosts
 }
 
-/// Lists the possible host names in one line. A bare name such as `redis` may also be a user or a directory, so it
-/// counts only if `find_hosts_in_line` recognises it as a host.
+/// Lists the possible host names in one line of a script or setting. A bare name such as `redis` may also be a user or
+/// a directory, so it counts only if `find_hosts_in_line` recognises it as a host.
 fn list_hosts_in_line(line: &str, namespace: &str) -> Vec<String> {
     let mut hosts = Vec::new();
     for word in line.split(|letter: char| !letter.is_ascii_alphanumeric() && !".-_/".contains(letter)) {

@@ -80,7 +80,8 @@ fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis { cure: plan_single_master_recovery(set), ..Diagnosis::outage(fault, message) })
 }
 
-/// Diagnoses the first replica that does not receive the master's writes.
+/// Diagnoses the first replica that does not receive the master's writes; `None` if all do, or if the set does not have
+/// exactly one master.
 pub(super) fn diagnose_disconnected_replica(set: &ServerSet) -> Option<Diagnosis> {
     let masters = set.masters();
     let [master] = masters.as_slice() else { return None };
@@ -129,8 +130,8 @@ fn reports_sync_that_no_master_sends(set: &ServerSet, replica: &RedisInstance) -
     is_waiting && since.is_none_or(|seconds| seconds >= RECONNECT_SECONDS) && connected_replicas <= linked
 }
 
-/// Returns the step that makes one server the master for all servers and Sentinels that answered. If no commands are
-/// safe, the step explains what the user has to do instead.
+/// Returns the step that makes one server the master for all servers and Sentinels that answered; `None` if that is
+/// already so, or no server answered. If no commands are safe, the step explains what the user has to do instead.
 pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoveryStep> {
     if set.masters().is_empty() && set.replicas().is_empty() {
         return None; // No server has answered, so there is no candidate for master.
@@ -144,9 +145,9 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
     let others = set.filter_servers(|server| {
         !std::ptr::eq(server, master) && (server.is_master() || (server.is_replica() && !server.is_replica_of(master)))
     });
-    let watches: Vec<SentinelView> =
-        set.sentinel_views.iter().copied().filter(|watch| !watch.reports_as_master(master)).collect();
-    if master.is_master() && others.is_empty() && watches.is_empty() {
+    let views: Vec<SentinelView> =
+        set.sentinel_views.iter().copied().filter(|view| !view.reports_as_master(master)).collect();
+    if master.is_master() && others.is_empty() && views.is_empty() {
         return None;
     }
     let mut advice = format!("{data}. Make {} the only master", master.name);
@@ -158,14 +159,15 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
     let demoted: Vec<&RedisInstance> = others.iter().copied().filter(|other| other.is_master()).collect();
     let mut actions: Vec<RecoveryCommand> =
         demoted.iter().map(|server| RecoveryCommand::KeepCopy { of: server.target.clone() }).collect();
-    // Sentinels would revert the role change and gossip the old master to each other, so all of them remove it first.
+    // Sentinels would revert the role change and gossip the old master to each other, so each of them first gets
+    // `SENTINEL REMOVE` for the old master.
     actions.extend(
-        watches.iter().map(|watch| watch.sentinel.build_redis_command(&["SENTINEL", "REMOVE", watch.master_name()])),
+        views.iter().map(|view| view.sentinel.build_redis_command(&["SENTINEL", "REMOVE", view.master_name()])),
     );
     if master.is_replica() {
         actions.push(master.build_redis_command(&["REPLICAOF", "NO", "ONE"]));
     }
-    if !others.is_empty() || !watches.is_empty() {
+    if !others.is_empty() || !views.is_empty() {
         let Some(address) = master
             .address_known_to_peers()
             .filter(|_| others.iter().all(|other| other.address_known_to_peers().is_some()))
@@ -177,11 +179,11 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
                 .iter()
                 .map(|other| other.build_redis_command(&["REPLICAOF", &address.host, &address.port.to_string()])),
         );
-        for watch in &watches {
-            actions.extend(build_sentinel_monitor_commands(*watch, master, &address));
+        for view in &views {
+            actions.extend(build_sentinel_monitor_commands(*view, master, &address));
         }
     }
-    if watches.is_empty() {
+    if views.is_empty() {
         advice.push_str("; configure these roles too, or a restart undoes them and can lose keys");
     } else {
         advice.push_str(", and point the Sentinels at it; set their auth-user and scripts again if they had any");
@@ -197,11 +199,11 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
     })
 }
 
-/// Returns the reason why no command can safely make this server the master; `None` if there is no such reason.
+/// Returns the reason why no command can safely make `new_master` the master; `None` if the commands are safe.
 fn find_reason_against_promotion_commands(
     set: &ServerSet,
-    master: &RedisInstance,
-    others: &[&RedisInstance],
+    new_master: &RedisInstance,
+    servers_to_repoint: &[&RedisInstance],
 ) -> Option<&'static str> {
     let lacks_directory = |server: &&RedisInstance| {
         server.is_master() && server.target.console.as_ref().is_some_and(|console| console.directory.is_none())
@@ -210,11 +212,11 @@ fn find_reason_against_promotion_commands(
         Some("its operator sets the roles too, so read its log first, and stop it while you do that")
     } else if set.find_foreign_sentinels().is_some() {
         Some("Sentinels outside the set would undo that, so separate them first")
-    } else if master.shape.is_follower && set.sentinel_views.is_empty() {
+    } else if new_master.shape.is_follower && set.sentinel_views.is_empty() {
         Some("it always starts as a replica, so copy its data to the configured master afterwards")
-    } else if !set.sentinel_views.is_empty() && master.announced.text("replica-announce-port").is_none() {
+    } else if !set.sentinel_views.is_empty() && new_master.announced.text("replica-announce-port").is_none() {
         Some("use the address that it announces, which the audit can't read without CONFIG GET")
-    } else if others.iter().any(lacks_directory) {
+    } else if servers_to_repoint.iter().any(lacks_directory) {
         Some("the audit can't tell in which directory to keep a copy")
     } else {
         None
@@ -222,43 +224,43 @@ fn find_reason_against_promotion_commands(
 }
 
 fn build_sentinel_monitor_commands(
-    watch: SentinelView,
+    view: SentinelView,
     master: &RedisInstance,
     address: &HostPort,
 ) -> Vec<RecoveryCommand> {
-    let (name, port) = (watch.master_name(), address.port.to_string());
-    let mut actions = vec![watch.sentinel.build_redis_command(&[
+    let (name, port) = (view.master_name(), address.port.to_string());
+    let mut actions = vec![view.sentinel.build_redis_command(&[
         "SENTINEL",
         "MONITOR",
         name,
         &address.host,
         &port,
-        watch.master_field_text("quorum"),
+        view.master_field_text("quorum"),
     ])];
     if master.target.needs_password {
-        actions.extend(build_sentinel_auth_pass_commands(watch, master));
+        actions.extend(build_sentinel_auth_pass_commands(view, master));
     }
     let mut settings = Vec::new();
     for (setting, default) in SENTINEL_SETTINGS {
-        if let Some(value) = watch.fields.text(setting).filter(|value| *value != default) {
+        if let Some(value) = view.fields.text(setting).filter(|value| *value != default) {
             settings.extend([setting, value]);
         }
     }
     if !settings.is_empty() {
-        actions.push(watch.sentinel.build_redis_command(&[vec!["SENTINEL", "SET", name], settings].concat()));
+        actions.push(view.sentinel.build_redis_command(&[vec!["SENTINEL", "SET", name], settings].concat()));
     }
     actions
 }
 
-pub(super) fn build_sentinel_auth_pass_commands(watch: SentinelView, master: &RedisInstance) -> Vec<RecoveryCommand> {
+pub(super) fn build_sentinel_auth_pass_commands(view: SentinelView, master: &RedisInstance) -> Vec<RecoveryCommand> {
     let mut actions = vec![RecoveryCommand::SendPassword {
-        to: watch.sentinel.target.clone(),
-        words: to_strings(&["SENTINEL", "SET", watch.master_name(), "auth-pass"]),
+        to: view.sentinel.target.clone(),
+        words: to_strings(&["SENTINEL", "SET", view.master_name(), "auth-pass"]),
         of: Box::new(master.target.clone()),
     }];
     // A Redis 6 Sentinel keeps its existing connection, and would never send the new password without a reset.
-    if watch.sentinel.info_text("redis_version").starts_with("6.") {
-        actions.push(watch.sentinel.build_redis_command(&["SENTINEL", "RESET", watch.master_name()]));
+    if view.sentinel.info_text("redis_version").starts_with("6.") {
+        actions.push(view.sentinel.build_redis_command(&["SENTINEL", "RESET", view.master_name()]));
     }
     actions
 }

@@ -14,7 +14,7 @@ use crate::workload::Topology;
 /// The time that Sentinels need to elect a leader and promote a replica, once they consider the master down.
 const ELECTION_MILLISECONDS: u64 = 15_000;
 /// The time within which Sentinels give a server its new role. They poll `INFO` every ten seconds, and then wait eight
-/// more.
+/// more seconds.
 const ROLE_CHANGE_SECONDS: u64 = 30;
 /// The time allowed for a failover by Sentinels that were not queried: twice the default `down-after-milliseconds`.
 const UNSEEN_FAILOVER_SECONDS: u64 = 60;
@@ -33,49 +33,47 @@ pub(super) fn is_failover_in_progress(set: &ServerSet) -> bool {
             && set.servers.iter().any(|server| server.shape.topology == Topology::Sentinel)
             && set.servers.iter().any(is_recent);
     }
-    set.sentinel_views
-        .iter()
-        .any(|watch| !is_in_tilt_mode(watch.sentinel) && is_sentinel_handling_failover(set, *watch))
+    set.sentinel_views.iter().any(|view| !is_in_tilt_mode(view.sentinel) && is_sentinel_handling_failover(set, *view))
 }
 
-fn is_sentinel_handling_failover(set: &ServerSet, watch: SentinelView) -> bool {
-    if watch.master_field_text("failover-state") == "reconf_slaves" {
+fn is_sentinel_handling_failover(set: &ServerSet, view: SentinelView) -> bool {
+    if view.master_field_text("failover-state") == "reconf_slaves" {
         return true;
     }
-    if watch.master_has_flag("s_down") {
-        return may_have_promotable_replica(set, watch)
-            && !lacks_quorum(watch)
-            && watch.master_field_number("s-down-time") < ELECTION_MILLISECONDS;
+    if view.master_has_flag("s_down") {
+        return may_have_promotable_replica(set, view)
+            && !lacks_quorum(view)
+            && view.master_field_number("s-down-time") < ELECTION_MILLISECONDS;
     }
     let masters = set.masters();
-    let has_switched = watch.master_field_number("config-epoch") > 0
-        && watch.master_field_number("role-reported-time") < ROLE_CHANGE_SECONDS * 1000;
-    let is_missing = watch.master_has_flag("disconnected") || (masters.is_empty() && !set.stopped_servers().is_empty());
+    let has_switched = view.master_field_number("config-epoch") > 0
+        && view.master_field_number("role-reported-time") < ROLE_CHANGE_SECONDS * 1000;
+    let is_missing = view.master_has_flag("disconnected") || (masters.is_empty() && !set.stopped_servers().is_empty());
     let awaits_replica = masters.iter().any(|server| {
-        watch.reports_as_master(server)
-            && server.info_number("connected_slaves") < watch.master_field_number("num-slaves")
+        view.reports_as_master(server)
+            && server.info_number("connected_slaves") < view.master_field_number("num-slaves")
     });
-    let has_returned = masters.iter().any(|server| {
-        !watch.reports_as_master(server) && server.info_number("uptime_in_seconds") < ROLE_CHANGE_SECONDS
-    });
-    watch.master_has_flag("failover_in_progress")
+    let has_returned = masters
+        .iter()
+        .any(|server| !view.reports_as_master(server) && server.info_number("uptime_in_seconds") < ROLE_CHANGE_SECONDS);
+    view.master_has_flag("failover_in_progress")
         || has_switched
-        || (is_missing && may_have_promotable_replica(set, watch))
+        || (is_missing && may_have_promotable_replica(set, view))
         || (awaits_replica && has_returned)
 }
 
 /// Returns true unless the Sentinel is known to have no replica that it could promote.
-fn may_have_promotable_replica(set: &ServerSet, watch: SentinelView) -> bool {
+fn may_have_promotable_replica(set: &ServerSet, view: SentinelView) -> bool {
     let is_candidate = |server: &&RedisInstance| {
         server.response != QueryOutcome::Down
             && server.info_text("slave_priority") != "0"
-            && !watch.reports_as_master(server)
+            && !view.reports_as_master(server)
     };
-    watch.master_field_number("num-slaves") > 0 && (set.servers.is_empty() || set.servers.iter().any(is_candidate))
+    view.master_field_number("num-slaves") > 0 && (set.servers.is_empty() || set.servers.iter().any(is_candidate))
 }
 
-fn lacks_quorum(watch: SentinelView) -> bool {
-    watch.master_field_text("ckquorum").starts_with("NOQUORUM")
+fn lacks_quorum(view: SentinelView) -> bool {
+    view.master_field_text("ckquorum").starts_with("NOQUORUM")
 }
 
 fn is_in_tilt_mode(sentinel: &RedisInstance) -> bool {
@@ -88,10 +86,7 @@ pub(super) fn diagnose_tilt_mode(set: &ServerSet) -> Option<Diagnosis> {
     let first = tilted.first()?;
     let is_stuck = set.masters().is_empty()
         && !set.sentinel_views.is_empty()
-        && set
-            .sentinel_views
-            .iter()
-            .all(|watch| is_in_tilt_mode(watch.sentinel) && watch.master_has_flag("disconnected"));
+        && set.sentinel_views.iter().all(|view| is_in_tilt_mode(view.sentinel) && view.master_has_flag("disconnected"));
     let effect = if is_stuck { "the dead master is not replaced" } else { "it takes no part in a failover" };
     let message = format!("Sentinel is in tilt mode on {}, so {effect}", format_instance_names(&tilted));
     let advice = "wait: tilt ends 30 seconds after the last stall; if it goes on, look for slow DNS, a CPU limit or a jumping clock";
@@ -103,22 +98,22 @@ pub(super) fn diagnose_tilt_mode(set: &ServerSet) -> Option<Diagnosis> {
     )
 }
 
-/// Diagnoses the Sentinels that consider their master down (`s_down`).
+/// Diagnoses the Sentinels that consider their master down (`s_down`); `None` if no Sentinel does.
 pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis> {
     let down: Vec<SentinelView> =
-        set.sentinel_views.iter().copied().filter(|watch| watch.master_has_flag("s_down")).collect();
-    let watch = *down.first()?;
+        set.sentinel_views.iter().copied().filter(|view| view.master_has_flag("s_down")).collect();
+    let view = *down.first()?;
     let other_sentinels_reach_master = set
         .sentinel_views
         .iter()
-        .any(|other| other.master_name() == watch.master_name() && !other.master_has_flag("s_down"));
-    let sentinels = format_instance_names(&down.iter().map(|watch| watch.sentinel).collect::<Vec<_>>());
-    if let Some(master) = set.masters().into_iter().find(|master| watch.reports_as_master(master)) {
+        .any(|other| other.master_name() == view.master_name() && !other.master_has_flag("s_down"));
+    let sentinels = format_instance_names(&down.iter().map(|view| view.sentinel).collect::<Vec<_>>());
+    if let Some(master) = set.masters().into_iter().find(|master| view.reports_as_master(master)) {
         let cure = if master.target.needs_password {
             let actions = down
                 .iter()
-                .filter(|watch| watch.reports_as_master(master))
-                .flat_map(|watch| build_sentinel_auth_pass_commands(*watch, master))
+                .filter(|view| view.reports_as_master(master))
+                .flat_map(|view| build_sentinel_auth_pass_commands(*view, master))
                 .collect();
             RecoveryStep::new(
                 "give the Sentinels the master's password, here and in their configuration; if they have it, check the network",
@@ -127,7 +122,7 @@ pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis
         } else {
             RecoveryStep::new(
                 "check the network and the password between them",
-                vec![watch.sentinel.build_logs_or_info_command()],
+                vec![view.sentinel.build_logs_or_info_command()],
             )
         };
         let message = format!("{} runs, but Sentinel on {sentinels} tells clients that it is down", master.name);
@@ -138,20 +133,20 @@ pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis
         );
     }
     let mut message =
-        format!("Sentinel on {sentinels} names the master {}, which is down", watch.format_master_address());
+        format!("Sentinel on {sentinels} names the master {}, which is down", view.format_master_address());
     if let [master] = set.masters().as_slice()
-        && !set.sentinel_views.iter().any(|watch| watch.reports_as_master(master))
+        && !set.sentinel_views.iter().any(|view| view.reports_as_master(master))
     {
         message = format!("{message}; no Sentinel watches the master {}", master.name);
     }
     let diagnosis =
         Diagnosis::outage(OutageCause::DeadMaster, message).soften_to_degraded_if(other_sentinels_reach_master);
-    Some(Diagnosis { cure: plan_dead_master_replacement(set, watch, other_sentinels_reach_master), ..diagnosis })
+    Some(Diagnosis { cure: plan_dead_master_replacement(set, view, other_sentinels_reach_master), ..diagnosis })
 }
 
 fn plan_dead_master_replacement(
     set: &ServerSet,
-    watch: SentinelView,
+    view: SentinelView,
     other_sentinels_reach_master: bool,
 ) -> Option<RecoveryStep> {
     let replicas = set.replicas();
@@ -166,12 +161,12 @@ fn plan_dead_master_replacement(
         have_same_replication_id(&replicas) && !replicas.iter().any(|replica| replica.answers.has_never_synced());
     if is_gone
         && is_comparable
-        && lacks_quorum(watch)
-        && may_have_promotable_replica(set, watch)
+        && lacks_quorum(view)
+        && may_have_promotable_replica(set, view)
         && !set.have_all_servers_answered()
     {
         let failover =
-            RecoveryCommand::FailOver { sentinel: watch.sentinel.target.clone(), name: watch.master_name().to_owned() };
+            RecoveryCommand::FailOver { sentinel: view.sentinel.target.clone(), name: view.master_name().to_owned() };
         let cure = RecoveryStep::new("fail over without the missing Sentinels", vec![failover]);
         return Some(cure.with_data_loss_warning("writes that have not reached the replica are dropped"));
     }
@@ -188,13 +183,13 @@ fn plan_dead_master_replacement(
     } else {
         "start that server again, or make all servers answer the audit, so that it can choose another"
     };
-    let cure = cure.or_else(|| suggest_unmonitored_masters(set, watch));
-    Some(cure.unwrap_or_else(|| RecoveryStep::new(advice, vec![watch.sentinel.build_logs_or_info_command()])))
+    let cure = cure.or_else(|| suggest_unmonitored_masters(set, view));
+    Some(cure.unwrap_or_else(|| RecoveryStep::new(advice, vec![view.sentinel.build_logs_or_info_command()])))
 }
 
-/// Returns advice that lists the masters that no Sentinel monitors. There is no proof that these Sentinels belong to
-/// any of them, so the user has to decide.
-fn suggest_unmonitored_masters(set: &ServerSet, watch: SentinelView) -> Option<RecoveryStep> {
+/// Returns advice that lists the masters that no Sentinel monitors; `None` if there are none. There is no proof that
+/// the set's Sentinels belong to any of those masters, so the user has to decide.
+fn suggest_unmonitored_masters(set: &ServerSet, view: SentinelView) -> Option<RecoveryStep> {
     let mut masters = set.unmonitored_masters.clone();
     if masters.iter().any(|master| master.info_number("connected_slaves") > 0) {
         masters.retain(|master| master.info_number("connected_slaves") > 0);
@@ -208,7 +203,7 @@ fn suggest_unmonitored_masters(set: &ServerSet, watch: SentinelView) -> Option<R
         all => (format!("the masters {}; if one is theirs", format_instance_names(all)), None),
     };
     let address = address.map_or_else(|| "IP PORT".to_owned(), |address| format!("{} {}", address.host, address.port));
-    let (name, quorum) = (quote_for_shell(watch.master_name()), watch.master_field_number("quorum"));
+    let (name, quorum) = (quote_for_shell(view.master_name()), view.master_field_number("quorum"));
     Some(RecoveryStep::without_command(format!(
         "no Sentinel watches {candidates}, run `SENTINEL REMOVE {name}` and `SENTINEL MONITOR {name} {address} {quorum}` on each \
          Sentinel, and set their auth-pass and timeouts again; otherwise start the server that they name"
@@ -217,19 +212,19 @@ fn suggest_unmonitored_masters(set: &ServerSet, watch: SentinelView) -> Option<R
 
 /// Diagnoses a Sentinel that sends clients to a server that is not the master.
 pub(super) fn diagnose_sentinel_reporting_wrong_master(set: &ServerSet) -> Option<Diagnosis> {
-    let mut watches = set.sentinel_views.clone();
-    watches.retain(|watch| {
-        !watch.master_has_flag("s_down")
-            && !watch.master_field_text("runid").is_empty()
-            && !watch.sentinel.answers.has_just_started()
+    let mut views = set.sentinel_views.clone();
+    views.retain(|view| {
+        !view.master_has_flag("s_down")
+            && !view.master_field_text("runid").is_empty()
+            && !view.sentinel.answers.has_just_started()
     });
     if set.has_several_sentinel_master_names() {
         return None;
     }
-    let first = *watches.first()?;
+    let first = *views.first()?;
     let (wrong, truth, cure) = match set.masters().as_slice() {
         [master] if !master.answers.has_just_started() => {
-            let wrong = watches.iter().find(|watch| !watch.reports_as_master(master))?;
+            let wrong = views.iter().find(|view| !view.reports_as_master(master))?;
             (
                 wrong,
                 format!("the master is {}", master.name),
@@ -237,9 +232,9 @@ pub(super) fn diagnose_sentinel_reporting_wrong_master(set: &ServerSet) -> Optio
             )
         }
         [] => {
-            let wrong = watches.iter().find(|watch| {
-                watch.master_field_text("runid") != first.master_field_text("runid")
-                    && watch.master_address() != first.master_address()
+            let wrong = views.iter().find(|view| {
+                view.master_field_text("runid") != first.master_field_text("runid")
+                    && view.master_address() != first.master_address()
             })?;
             (wrong, format!("that on {} names {}", first.sentinel.name, first.format_master_address()), None)
         }

@@ -12,9 +12,9 @@ const MIB: u64 = 1 << 20;
 /// A `CLIENT PAUSE` longer than this counts as an outage. A planned failover pauses writes for less.
 const LONG_PAUSE_MILLISECONDS: u64 = 30_000;
 
-/// Diagnoses the members that reject all clients. Their roles are unknown, so they count as an outage only if no master
-/// remains.
-pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_masters: bool) -> Vec<Diagnosis> {
+/// Diagnoses the servers and Sentinels that reject all clients. Their roles are unknown, so they count as an outage
+/// only if no working master, or no working Sentinel, remains.
+pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_working_masters: bool) -> Vec<Diagnosis> {
     let mut diagnoses = Vec::new();
     for member in set.servers_and_sentinels() {
         let QueryOutcome::Blocked(block) = member.response else { continue };
@@ -23,7 +23,7 @@ pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_masters:
                 .iter()
                 .any(|other| matches!(other.response, QueryOutcome::Answered | QueryOutcome::NotQueried(_)))
         } else {
-            has_masters
+            has_working_masters
                 || (!set.unqueried_servers().is_empty() && !set.servers.iter().any(|other| other.is_replica_of(member)))
         };
         // A replica reports `LOADING` during each full sync, so loading is ignored while the set can still serve.
@@ -38,13 +38,13 @@ pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_masters:
 
 /// Diagnoses a server that does not answer. That does not prove an outage, because a port-forward can't reach a server
 /// that binds only its Pod's IP.
-pub(super) fn diagnose_unresponsive_server(set: &ServerSet, has_masters: bool) -> Option<Diagnosis> {
+pub(super) fn diagnose_unresponsive_server(set: &ServerSet, has_working_masters: bool) -> Option<Diagnosis> {
     let server = set.unqueried_servers().into_iter().find(|server| server.is_silent)?;
     let QueryOutcome::NotQueried(needs) = &server.response else { return None };
     let advice =
         format!("{} does not answer, and may be down; see in its log whether and where it listens", server.name);
     Some(Diagnosis {
-        may_be_down: !has_masters,
+        may_be_down: !has_working_masters,
         cure: server
             .target
             .console
@@ -55,18 +55,18 @@ pub(super) fn diagnose_unresponsive_server(set: &ServerSet, has_masters: bool) -
 }
 
 fn diagnose_client_rejection(
-    block: RejectionReason,
-    member: &RedisInstance,
-    equally_blocked: &[&RedisInstance],
+    reason: RejectionReason,
+    instance: &RedisInstance,
+    instances_with_same_reason: &[&RedisInstance],
 ) -> Diagnosis {
-    let name = &member.name;
-    match block {
-        RejectionReason::Loading => diagnose_dataset_loading(member),
+    let name = &instance.name;
+    match reason {
+        RejectionReason::Loading => diagnose_dataset_loading(instance),
         RejectionReason::Busy(command) => {
             let advice =
                 "stop the script; if it has written already, only SHUTDOWN NOSAVE does, which drops unsaved data";
             Diagnosis::outage(OutageCause::Busy, format!("{name} is stuck in a script, and clients get BUSY"))
-                .with_recovery_step(RecoveryStep::new(advice, vec![member.build_redis_command(&[command, "KILL"])]))
+                .with_recovery_step(RecoveryStep::new(advice, vec![instance.build_redis_command(&[command, "KILL"])]))
         }
         RejectionReason::NoFreeConnection => {
             let advice =
@@ -75,49 +75,51 @@ fn diagnose_client_rejection(
                 OutageCause::NoFreeConnection,
                 format!("{name} has reached maxclients, and refuses new clients"),
             )
-            .with_recovery_step(plan_pod_restart(&[member], advice))
+            .with_recovery_step(plan_pod_restart(&[instance], advice))
         }
         RejectionReason::CertificateExpired => {
-            let message = format!("the certificate of {} has expired", format_instance_names(equally_blocked));
+            let message =
+                format!("the certificate of {} has expired", format_instance_names(instances_with_same_reason));
             Diagnosis::outage(OutageCause::CertificateExpired, message)
-                .with_recovery_step(plan_certificate_reload(equally_blocked))
+                .with_recovery_step(plan_certificate_reload(instances_with_same_reason))
         }
         RejectionReason::PasswordRefused => {
             let message =
                 format!("{name} refuses the password in its Secret, so each client that restarts is locked out");
             let advice = "put the old password back, or restart the servers and then the clients that still use it";
             Diagnosis::outage(OutageCause::PasswordRefused, message)
-                .with_recovery_step(plan_pod_restart(equally_blocked, advice))
+                .with_recovery_step(plan_pod_restart(instances_with_same_reason, advice))
         }
     }
 }
 
-fn diagnose_dataset_loading(member: &RedisInstance) -> Diagnosis {
-    let wait = RecoveryCommand::WaitWhile { on: member.target.clone(), line: "loading:1" };
-    Diagnosis::outage(OutageCause::Loading, format!("{} is loading its data, and clients get LOADING", member.name))
+fn diagnose_dataset_loading(instance: &RedisInstance) -> Diagnosis {
+    let wait = RecoveryCommand::WaitWhile { on: instance.target.clone(), line: "loading:1" };
+    Diagnosis::outage(OutageCause::Loading, format!("{} is loading its data, and clients get LOADING", instance.name))
         .with_recovery_step(RecoveryStep::new("wait until it has loaded; a restart begins again", vec![wait]))
 }
 
-fn plan_pod_restart(members: &[&RedisInstance], advice: &str) -> RecoveryStep {
-    let pods = members.iter().filter_map(|member| member.pod.as_ref());
+fn plan_pod_restart(instances: &[&RedisInstance], advice: &str) -> RecoveryStep {
+    let pods = instances.iter().filter_map(|instance| instance.pod.as_ref());
     plan_restart_with_commands_only_if_data_survives(
-        members,
+        instances,
         advice,
         pods.map(|pod| RecoveryCommand::kubectl_command("delete", &pod.object, &[])).collect(),
     )
 }
 
-/// Builds a step that restarts Pods. It includes `actions` only if the Pods would be recreated with their data.
+/// Builds a step that restarts Pods. It includes `commands` only if the Pods would be recreated with their data;
+/// otherwise it is only advice with a warning.
 fn plan_restart_with_commands_only_if_data_survives(
-    members: &[&RedisInstance],
+    instances: &[&RedisInstance],
     advice: &str,
-    actions: Vec<RecoveryCommand>,
+    commands: Vec<RecoveryCommand>,
 ) -> RecoveryStep {
-    if members.iter().any(|member| member.shape.object.kind == "Pod") {
+    if instances.iter().any(|instance| instance.shape.object.kind == "Pod") {
         return RecoveryStep::without_command(format!("{advice}; nothing creates this Pod again if you delete it"));
     }
-    if members.iter().all(|member| member.shape.keeps_data) {
-        return RecoveryStep::new(advice, actions);
+    if instances.iter().all(|instance| instance.shape.keeps_data) {
+        return RecoveryStep::new(advice, commands);
     }
     RecoveryStep::without_command(advice)
         .with_data_loss_warning("a restart drops all data that is not saved on a claim")
@@ -138,24 +140,24 @@ fn plan_config_set(server: &RedisInstance, advice: &str, directive: &str, value:
     RecoveryStep::new(advice, vec![server.build_config_set_command(directive, value)])
 }
 
-fn plan_certificate_reload(members: &[&RedisInstance]) -> RecoveryStep {
-    let mut actions = Vec::new();
-    for member in members {
-        match &member.certificate_file {
+fn plan_certificate_reload(instances: &[&RedisInstance]) -> RecoveryStep {
+    let mut commands = Vec::new();
+    for instance in instances {
+        match &instance.certificate_file {
             // A Sentinel has no `CONFIG` command, so it needs a restart to load the certificate.
-            Some(file) if !member.is_sentinel && !member.lacks_config => {
-                actions.push(member.build_config_set_command("tls-cert-file", file));
+            Some(file) if !instance.is_sentinel && !instance.lacks_config => {
+                commands.push(instance.build_config_set_command("tls-cert-file", file));
             }
             _ => {
                 return plan_pod_restart(
-                    members,
+                    instances,
                     "renew the certificate unless that is done, then restart the servers",
                 );
             }
         }
     }
     let advice = "renew the certificate unless that is done, then reload it over an unverified connection";
-    RecoveryStep::new(advice, actions)
+    RecoveryStep::new(advice, commands)
 }
 
 /// Diagnoses why a master refuses writes; `None` if no such fault is found.

@@ -99,7 +99,8 @@ fn diagnose_client_pinned_to_replica_pod(
     )
 }
 
-/// Diagnoses a Service that receives writes, if it routes to a replica or fails to route to the master.
+/// Diagnoses a Service that receives writes, if it routes to a replica or fails to route to the master; otherwise
+/// `None`.
 fn diagnose_service_missing_master(
     set: &ServerSet,
     service: &FrontService,
@@ -250,8 +251,9 @@ fn routes_to_server(service: &FrontService, server: &RedisInstance) -> bool {
     is_selected && service.ports.contains(&server.target.port)
 }
 
-/// Finds the role label, such as `role: master`, that the Service selects and that moves between Pods at a failover.
-/// Returns `None` if the master also lacks another label of the selector.
+/// Finds the key and value of the role label, such as `role: master`, that the Service selects and that moves between
+/// Pods at a failover. Returns `None` if the selector has no such label, or if the master's Pod lacks one of the
+/// selector's other labels.
 fn find_master_role_label<'a>(service: &'a FrontService, master: &RedisInstance) -> Option<(&'a str, &'a str)> {
     let (labels, mut role) = (&master.pod.as_ref()?.labels, None);
     for (key, value) in &service.selector {
@@ -301,15 +303,19 @@ fn describe_master_only_host(set: &ServerSet, master: &RedisInstance) -> String 
 fn plan_routing_service_to_master(
     service: &FrontService,
     master: &RedisInstance,
-    pod: &InstancePod,
-    others: &[&RedisInstance],
+    master_pod: &InstancePod,
+    other_selected_servers: &[&RedisInstance],
 ) -> RecoveryStep {
     // Removing a label that comes from the Pod template could detach the Pod from its controller.
-    let is_movable = |(key, _): &(&str, &str)| !others.iter().any(|other| other.shape.pod_labels.contains_key(*key));
+    let is_movable =
+        |(key, _): &(&str, &str)| !other_selected_servers.iter().any(|other| other.shape.pod_labels.contains_key(*key));
     if let Some((key, value)) = find_master_role_label(service, master).filter(is_movable) {
-        let mut actions =
-            vec![RecoveryCommand::kubectl_command("label", &pod.object, &[&format!("{key}={value}"), "--overwrite"])];
-        for other in others.iter().filter_map(|other| other.pod.as_ref()) {
+        let mut actions = vec![RecoveryCommand::kubectl_command(
+            "label",
+            &master_pod.object,
+            &[&format!("{key}={value}"), "--overwrite"],
+        )];
+        for other in other_selected_servers.iter().filter_map(|other| other.pod.as_ref()) {
             actions.push(RecoveryCommand::kubectl_command("label", &other.object, &[&format!("{key}-")]));
         }
         return RecoveryStep::new(
@@ -318,7 +324,7 @@ fn plan_routing_service_to_master(
         );
     }
     // An operator would restore its own selector, so its Services are not patched.
-    if master.shape.is_operator_managed() || service.is_headless || !pod.labels.contains_key(POD_NAME) {
+    if master.shape.is_operator_managed() || service.is_headless || !master_pod.labels.contains_key(POD_NAME) {
         return RecoveryStep::without_command("send writes to a Service that selects only the master");
     }
     let select = |selector: Value| {
@@ -328,6 +334,6 @@ fn plan_routing_service_to_master(
     let advice = "make the Service select only the master; clients must reconnect, and it follows no later failover";
     RecoveryStep {
         undo: select(json!(service.selector)),
-        ..RecoveryStep::new(advice, select(json!({POD_NAME: pod.object.name})))
+        ..RecoveryStep::new(advice, select(json!({POD_NAME: master_pod.object.name})))
     }
 }

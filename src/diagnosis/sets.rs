@@ -25,7 +25,7 @@ pub(super) struct ServerSet<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct SentinelView<'a> {
     pub(super) sentinel: &'a RedisInstance,
-    /// The master's entry in the reply to `SENTINEL MASTERS`.
+    /// The monitored master's entry in the Sentinel's reply to `SENTINEL MASTERS`.
     pub(super) fields: &'a Fields,
 }
 
@@ -34,23 +34,25 @@ pub(super) struct ExcessSentinels<'a> {
     pub(super) watch: SentinelView<'a>,
     /// The number of usable Sentinels that `SENTINEL CKQUORUM` reports.
     pub(super) usable: u64,
-    /// The number of Sentinels that belong to the set.
+    /// The number of Sentinels that are known to belong to this set of servers, from its Pods and manifests.
     pub(super) expected: u64,
 }
 
-pub(super) fn group_into_server_sets<'a>(members: &[&'a RedisInstance]) -> Vec<ServerSet<'a>> {
+pub(super) fn group_into_server_sets<'a>(instances: &[&'a RedisInstance]) -> Vec<ServerSet<'a>> {
     let mut sets: Vec<ServerSet> = Vec::new();
     let mut sentinels: BTreeMap<&ObjectRef, Vec<&RedisInstance>> = BTreeMap::new();
-    for &member in members {
-        if member.is_sentinel {
-            sentinels.entry(&member.shape.object).or_default().push(member);
+    for &instance in instances {
+        if instance.is_sentinel {
+            sentinels.entry(&instance.shape.object).or_default().push(instance);
             continue;
         }
         let is_related = |set: &mut ServerSet| {
-            set.servers.iter().any(|server| belongs_to_same_set(member, server) || belongs_to_same_set(server, member))
+            set.servers
+                .iter()
+                .any(|server| belongs_to_same_set(instance, server) || belongs_to_same_set(server, instance))
         };
         let mut servers: Vec<&RedisInstance> = sets.extract_if(.., is_related).flat_map(|set| set.servers).collect();
-        servers.push(member);
+        servers.push(instance);
         sets.push(ServerSet { servers, ..ServerSet::default() });
     }
     for workload_sentinels in sentinels.values() {
@@ -63,34 +65,38 @@ pub(super) fn group_into_server_sets<'a>(members: &[&'a RedisInstance]) -> Vec<S
     sets
 }
 
-/// Merges Sentinels whose master address is stale into the unmonitored set that their scripts name. If there is not
-/// exactly one such set, the Sentinels remain a set of their own.
-fn attach_sentinels_with_stale_master_address<'a>(sets: &mut Vec<ServerSet<'a>>, mut lost: ServerSet<'a>) {
-    let hosts: Vec<&String> = lost.sentinels.iter().flat_map(|sentinel| &sentinel.shape.named_hosts).collect();
+/// Merges Sentinels whose master address is stale into the set of servers that has no Sentinels yet, and whose host
+/// name appears in the Sentinels' scripts. If there is not exactly one such set, the Sentinels remain a set of their
+/// own.
+fn attach_sentinels_with_stale_master_address<'a>(sets: &mut Vec<ServerSet<'a>>, mut stale_sentinels: ServerSet<'a>) {
+    let hosts: Vec<&String> =
+        stale_sentinels.sentinels.iter().flat_map(|sentinel| &sentinel.shape.named_hosts).collect();
     // If a Sentinel monitors several masters, it is unknown which of them a host name in its scripts refers to.
-    let watches_one = lost.sentinels.iter().all(|sentinel| sentinel.answers.masters.len() <= 1);
+    let watches_one = stale_sentinels.sentinels.iter().all(|sentinel| sentinel.answers.masters.len() <= 1);
     let mut named = Vec::new();
     for set in sets.iter_mut().filter(|set| set.is_non_cluster_without_sentinels()) {
-        lost.unmonitored_masters.extend(set.masters());
+        stale_sentinels.unmonitored_masters.extend(set.masters());
         if set.servers.iter().any(|server| hosts.iter().any(|host| server.shape.has_dns_name(host))) {
             named.push(set);
         }
     }
     match named.as_mut_slice() {
-        [set] if watches_one => (set.sentinels, set.sentinel_views) = (lost.sentinels, lost.sentinel_views),
-        _ => sets.push(lost),
+        [set] if watches_one => {
+            (set.sentinels, set.sentinel_views) = (stale_sentinels.sentinels, stale_sentinels.sentinel_views)
+        }
+        _ => sets.push(stale_sentinels),
     }
 }
 
-/// Returns true if `server` belongs to the same set as `other`. Replicating from `other` does not count if the server's
-/// workload should have its own master, since `other` is then a foreign master.
-fn belongs_to_same_set(server: &RedisInstance, other: &RedisInstance) -> bool {
+/// Returns true if `server` belongs to the same set as `other_server`. Replicating from `other_server` does not count
+/// if the server's workload should have its own master, since `other_server` is then a foreign master.
+fn belongs_to_same_set(server: &RedisInstance, other_server: &RedisInstance) -> bool {
     let is_lone_node =
         |node: &RedisInstance| node.shape.object.kind == ADDRESS_ONLY_KIND && node.info_number("cluster_enabled") == 1;
-    server.shape.resource == other.shape.resource
-        || server.shape.master_hosts.iter().any(|host| other.shape.has_dns_name(host))
-        || (!server.shape.must_contain_master() && server.is_replica_of(other))
-        || (is_lone_node(server) && server.peers.iter().any(|peer| other.has_address(peer)))
+    server.shape.resource == other_server.shape.resource
+        || server.shape.master_hosts.iter().any(|host| other_server.shape.has_dns_name(host))
+        || (!server.shape.must_contain_master() && server.is_replica_of(other_server))
+        || (is_lone_node(server) && server.peers.iter().any(|peer| other_server.has_address(peer)))
 }
 
 /// Adds the Sentinels of one workload to each set that they monitor. Sentinels may monitor several sets, so sharing
@@ -100,8 +106,8 @@ fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentine
     let mut by_name: BTreeMap<&str, Vec<SentinelView>> = BTreeMap::new();
     for &sentinel in sentinels {
         for fields in &sentinel.answers.masters {
-            let watch = SentinelView { sentinel, fields };
-            by_name.entry(watch.master_name()).or_default().push(watch);
+            let view = SentinelView { sentinel, fields };
+            by_name.entry(view.master_name()).or_default().push(view);
         }
     }
     if by_name.is_empty() {
@@ -111,33 +117,32 @@ fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentine
         server.shape.resource == shape.resource || server.shape.watched_by.as_ref() == Some(&shape.object)
     };
     let declared = sets.iter().position(|set| by_name.len() == 1 && set.servers.iter().any(is_declared));
-    for watches in by_name.into_values() {
+    for views in by_name.into_values() {
         let index =
-            declared.or_else(|| sets.iter().position(|set| watches.iter().any(|watch| set.is_monitored_by(*watch))));
+            declared.or_else(|| sets.iter().position(|set| views.iter().any(|view| set.is_monitored_by(*view))));
         match index.and_then(|index| sets.get_mut(index)) {
             Some(set) => {
                 set.sentinels.extend(sentinels);
-                set.sentinel_views.extend(watches);
+                set.sentinel_views.extend(views);
             }
             None => {
-                sets.push(ServerSet { sentinels: sentinels.to_vec(), sentinel_views: watches, ..ServerSet::default() });
+                sets.push(ServerSet { sentinels: sentinels.to_vec(), sentinel_views: views, ..ServerSet::default() });
             }
         }
     }
 }
 
 impl<'a> ServerSet<'a> {
-    fn is_monitored_by(&self, watch: SentinelView) -> bool {
+    fn is_monitored_by(&self, view: SentinelView) -> bool {
         self.servers.iter().any(|server| {
-            watch.reports_as_master(server)
-                || (server.is_replica() && server.master_address() == watch.master_address())
+            view.reports_as_master(server) || (server.is_replica() && server.master_address() == view.master_address())
         })
     }
 
     fn has_only_sentinels_whose_master_is_down(&self) -> bool {
         self.servers.is_empty()
             && !self.sentinel_views.is_empty()
-            && self.sentinel_views.iter().all(|watch| watch.master_has_flag("s_down"))
+            && self.sentinel_views.iter().all(|view| view.master_has_flag("s_down"))
     }
 
     fn is_non_cluster_without_sentinels(&self) -> bool {
@@ -172,7 +177,7 @@ impl<'a> ServerSet<'a> {
         self.servers.iter().all(|server| server.response == QueryOutcome::Answered)
     }
 
-    /// Finds a Sentinel that reaches more Sentinels than belong to the set.
+    /// Finds a Sentinel that reaches more Sentinels than belong to the set; `None` if no Sentinel does.
     pub(super) fn find_foreign_sentinels(&self) -> Option<ExcessSentinels<'a>> {
         let youngest = self.sentinels.iter().map(|sentinel| sentinel.info_number("uptime_in_seconds")).min()?;
         let pods = u64::try_from(self.sentinels.len()).ok()?;

@@ -17,9 +17,10 @@ pub(crate) struct DeclaredSetup {
     pub(crate) proxies: Vec<FrontProxy>,
     pub(super) topology: Topology,
     pub(super) watched_by: Option<ObjectRef>,
-    /// The hosts of the masters that the workload's configuration names.
+    /// The hosts that the workload's configuration names as its master, as in `replicaof`.
     pub(super) master_hosts: Vec<String>,
-    /// The host names in the scripts and settings of a Sentinel-only workload. One of them may be the master's.
+    /// The host names in the scripts and settings of a Sentinel-only workload, one of which may be the master's; empty
+    /// for a workload with servers.
     pub(super) named_hosts: Vec<String>,
     /// The governing Service, under which the workload's Pods have DNS names.
     pub(super) governing_service: Option<String>,
@@ -56,7 +57,8 @@ pub(super) struct FrontService {
 #[derive(Debug, Clone)]
 pub(super) struct WritingClient {
     pub(super) application: ObjectRef,
-    /// The name of the Pod, if the application's address is that of a single Pod.
+    /// The name of the Redis Pod that the application addresses directly; `None` if it addresses the Service as a
+    /// whole.
     pub(super) pod: Option<String>,
     /// The Pod ports that the application connects to; empty if its settings name no port.
     pub(super) ports: Vec<u16>,
@@ -140,14 +142,14 @@ impl DeclaredSetup {
         self.topology != Topology::Unknown && !self.is_follower && !takes_turns
     }
 
-    /// Returns true if one of this workload's servers may have a replica, in the same workload or in one of
-    /// `workloads`.
-    pub(crate) fn may_have_replicas<'a>(&self, mut workloads: impl Iterator<Item = &'a Workload>) -> bool {
+    /// Returns true if one of this workload's servers may have a Redis replica, in the same workload or in one of
+    /// `other_workloads`.
+    pub(crate) fn may_have_replicas<'a>(&self, mut other_workloads: impl Iterator<Item = &'a Workload>) -> bool {
         let follows = |other: &Workload| {
             other.object.namespace == self.object.namespace
                 && Self::from_workload_only(other).master_hosts.iter().any(|host| self.has_dns_name(host))
         };
-        !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || workloads.any(follows))
+        !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || other_workloads.any(follows))
     }
 
     /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.

@@ -30,10 +30,10 @@ pub(crate) struct Diagnosis {
     /// The recovery step; `None` if nothing is wrong, or if the step has to be derived from a Pod's status.
     #[serde(skip)]
     pub(crate) cure: Option<RecoveryStep>,
-    /// The container whose log may explain the fault.
+    /// The container whose log may explain the fault; `None` if there is no log to read.
     #[serde(skip)]
     pub(crate) witness: Option<ContainerCli>,
-    /// True if the state is unknown because the master may be dead.
+    /// True if the serving state is unknown because a server that may be the master does not answer.
     #[serde(skip)]
     pub(crate) may_be_down: bool,
 }
@@ -89,16 +89,16 @@ impl Diagnosis {
         Self { state: ServingState::Serving, ..Self::unknown(message) }
     }
 
-    pub(crate) fn soften_to_degraded_if(self, may_serve: bool) -> Self {
-        if may_serve { Self { state: ServingState::Degraded, ..self } } else { self }
+    pub(crate) fn soften_to_degraded_if(self, may_still_serve_clients: bool) -> Self {
+        if may_still_serve_clients { Self { state: ServingState::Degraded, ..self } } else { self }
     }
 
-    pub(crate) fn with_recovery_step(self, cure: RecoveryStep) -> Self {
-        Self { cure: Some(cure), ..self }
+    pub(crate) fn with_recovery_step(self, step: RecoveryStep) -> Self {
+        Self { cure: Some(step), ..self }
     }
 
-    pub(super) fn with_reference_to_log_of(self, member: &RedisInstance) -> Self {
-        Self { witness: member.target.console.clone(), ..self }
+    pub(super) fn with_reference_to_log_of(self, instance: &RedisInstance) -> Self {
+        Self { witness: instance.target.console.clone(), ..self }
     }
 
     /// Returns true if an administrator should act. A set that is degraded only by a stopped Pod does not count: that
