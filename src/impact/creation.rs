@@ -11,14 +11,14 @@ use crate::engine::{DetailedFinding, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
 
-/// Returns the added memory requests of each namespace in which they change. `findings` has one list for each of the
-/// `workloads`. Quotas are ignored, because the manifests may belong to several clusters.
+/// Returns, for each namespace in which they change, the memory requests that the webhook adds when the workloads are
+/// created. Quotas are ignored, because the manifests may belong to several clusters.
 pub(crate) fn measure_memory_requests_added_at_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    findings: &[Vec<DetailedFinding>],
+    findings_per_workload: &[Vec<DetailedFinding>],
 ) -> Vec<NamespaceMemory> {
-    let pairs: Vec<_> = workloads.iter().zip(findings).collect();
+    let pairs: Vec<_> = workloads.iter().zip(findings_per_workload).collect();
     let added =
         map_in_parallel(&pairs, |(workload, findings)| compute_added_memory_requests(policies, workload, findings));
     let mut sums: BTreeMap<&str, RequestedMemory> = BTreeMap::new();

@@ -14,9 +14,10 @@ use crate::operators::expand_with_twins;
 /// An amount of requested memory, summed over Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct RequestedMemory {
-    /// The total in bytes. A DaemonSet whose number of nodes is unknown counts as one Pod.
+    /// The total requested memory in bytes. A DaemonSet whose number of nodes is unknown counts as one Pod.
     pub(crate) bytes: i64,
-    /// The part of `bytes` that comes from such DaemonSets, and is needed again on every further node.
+    /// The requested bytes of the DaemonSets whose number of nodes is unknown. They are included once in `bytes`, and
+    /// are needed again on every further node.
     pub(crate) each_node: i64,
 }
 
@@ -51,12 +52,13 @@ pub(crate) enum QuotaError {
 /// The memory that remains of a quota under the proposed policy.
 #[derive(Debug)]
 pub(crate) struct QuotaRemainder {
-    /// The remaining bytes. A negative number means that the quota will reject Pods.
+    /// The bytes of memory requests that the quota still allows. A negative number means that the quota will reject
+    /// Pods.
     pub(crate) bytes: i64,
-    /// The bytes that DaemonSets take from the remainder for each node after the first.
+    /// The bytes that DaemonSets take from the quota's remaining memory for each node after the first.
     pub(crate) each_node: i64,
     pub(crate) scopes: Vec<String>,
-    /// True if the result is valid only if the cluster has no default `PriorityClass`.
+    /// True if the quota's computed remainder is valid only if the cluster has no default `PriorityClass`.
     pub(crate) assumes_no_default_class: bool,
 }
 
@@ -99,8 +101,8 @@ impl StoredWorkload {
         self.memory_requests_added_by_new_policy(inventory).bytes < 0
     }
 
-    /// Returns one Pod's memory request under the proposed policy, if it exceeds `threshold_bytes` and the current
-    /// request does not.
+    /// Returns one Pod's memory request in bytes under the proposed policy; `None` unless it exceeds `threshold_bytes`
+    /// and the request under the current policy does not.
     pub(crate) fn find_pod_request_newly_above(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
         let requests = self
             .stored
@@ -117,7 +119,8 @@ struct NamespacePods<'a> {
 }
 
 impl NamespaceMemory {
-    /// Computes the result for each namespace whose memory requests change, or that has a quota on memory requests.
+    /// Computes the proposed policy's effect on memory for each namespace whose memory requests change, or that has a
+    /// quota on memory requests.
     pub(crate) fn measure_for_each_namespace(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
         let mut namespaces = Vec::new();
         for (namespace, pods) in group_pods_by_namespace(workloads, manifests) {

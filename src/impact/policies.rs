@@ -20,7 +20,8 @@ pub(crate) struct NamedPolicies {
 }
 
 impl NamedPolicies {
-    /// Gives the policies the labels of the Namespace objects in `manifests`.
+    /// Gives the policies the labels of the Namespace objects in `manifests`, which namespace selectors are matched
+    /// against.
     pub(crate) fn with_namespace_labels_from(self, manifests: &ManifestSet) -> Self {
         let policies = self.policies.map(|policies| policies.with_namespaces(manifests.labels_by_namespace()));
         Self { name: self.name, policies }

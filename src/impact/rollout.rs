@@ -22,7 +22,7 @@ pub(crate) struct SimulatedRollout {
 
 /// The predicted results of a stored workload's next rollout and of its creation.
 pub(crate) struct AdmissionForecast {
-    /// `None` for a bare Pod, and for all components of a resource but the first.
+    /// The predicted next rollout; `None` for a bare Pod, and for all components of a custom resource but the first.
     pub(crate) rollout: Option<SimulatedRollout>,
     pub(crate) creation: Option<CreationOutcome>,
 }
@@ -30,13 +30,13 @@ pub(crate) struct AdmissionForecast {
 /// Simulates the next rollout and the creation of a stored workload. Both simulations share the models that they read.
 pub(crate) fn forecast_admission(
     policies: &Policies,
-    reach: &WebhookNamespaceSelectors,
+    namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
 ) -> AdmissionForecast {
     let cache = WorkloadCache::default();
     AdmissionForecast {
-        rollout: simulate_next_rollout(policies, reach, workload, &cache),
-        creation: simulate_creation(policies, reach, workload, &cache),
+        rollout: simulate_next_rollout(policies, namespace_selectors, workload, &cache),
+        creation: simulate_creation(policies, namespace_selectors, workload, &cache),
     }
 }
 
@@ -51,12 +51,12 @@ pub(crate) struct CreationOutcome {
 /// not be called, and for all components of a resource but the first.
 fn simulate_creation(
     policies: &Policies,
-    reach: &WebhookNamespaceSelectors,
+    namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
     cache: &WorkloadCache,
 ) -> Option<CreationOutcome> {
     if !workload.is_plain_or_first_component()
-        || reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some()
+        || namespace_selectors.explain_namespace_exclusion(policies, &workload.name().namespace).is_some()
     {
         return None;
     }
@@ -74,7 +74,7 @@ fn list_workload_lookups<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
 
 fn simulate_next_rollout(
     policies: &Policies,
-    reach: &WebhookNamespaceSelectors,
+    namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
     cache: &WorkloadCache,
 ) -> Option<SimulatedRollout> {
@@ -83,7 +83,7 @@ fn simulate_next_rollout(
     }
     let stored = workload.written_object();
     let restarted = Arc::new(with_pod_restart_change(stored)?);
-    if reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
+    if namespace_selectors.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(SimulatedRollout {
             outcome,
@@ -101,10 +101,11 @@ fn simulate_next_rollout(
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
     if outcome.keeps_request {
-        // Quotas and autoscalers may also withhold the higher memory request, and only a review shows that.
+        // Quotas and autoscalers may withhold a higher memory request even after adoption, so the update of the adopted
+        // workload is simulated too.
         let (adopted, adopted_old) = (with_adopt_annotation(&restarted), with_adopt_annotation(stored));
         if outcome.denied.is_empty() {
-            // A fix causes no denial, so the validation is skipped.
+            // The rollout is not denied, and further fixes can't cause a denial, so only the mutation is simulated.
             adoptable = simulation
                 .list_rules_fixed_by_update(&adopted, &adopted_old)
                 .difference(&outcome.patched)

@@ -11,7 +11,7 @@ use crate::patch::ownership::still_owned;
 use crate::patch::plan;
 use crate::patch::resource::FieldMark;
 
-/// The difference in the owned values between two states of a workload.
+/// The owned values that one state of a workload has lost, or has moved out of its plan, compared with another state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SideEffects {
     /// True if the owned values move from a plan into the Pod template, which then differs from its manifest.

@@ -35,7 +35,8 @@ pub(crate) struct RuleChanges<'a> {
     pub(crate) no_longer_denied: Vec<&'a str>,
     pub(crate) no_longer_warned: Vec<&'a str>,
     pub(crate) no_longer_patched: Vec<&'a str>,
-    /// True if the rounds of fixes reach a stable result under the old policy but not under the new policy.
+    /// True if repeatedly applying the fixes to the workload reaches a stable object under the old policy, but not
+    /// under the new policy.
     pub(crate) unsettled: bool,
 }
 

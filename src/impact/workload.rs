@@ -29,8 +29,8 @@ impl WorkloadImpact {
     ) -> Self {
         let object = workload.written_object();
         let create = policies.map(|policies| policies.simulate_create_or_update(workload, object, None));
-        // An object from a cluster is already the stored one. For a manifest, use what the old policy would have
-        // stored.
+        // The rollout is an update, so it needs a stored object. An object from a cluster is already stored. For a
+        // manifest, the result of the create under the old policy takes its place.
         let is_stored = object.pointer("/metadata/uid").is_some();
         let stored = if is_stored { Arc::clone(object) } else { Arc::clone(&create.old.stored) };
         let restarted = with_pod_restart_change(object).map(Arc::new);
@@ -56,7 +56,8 @@ impl WorkloadImpact {
         paths
     }
 
-    /// Compares the owned values after the next rollout under the old and the new policy.
+    /// Returns the owned values that the next rollout removes, or moves out of a plan, under the new policy but not the
+    /// old. The result is empty if there is no rollout, or if the new policy denies it.
     pub(crate) fn rollout_side_effects(&self) -> SideEffects {
         match &self.rollout {
             Some(UnderBothPolicies { old, new }) if new.denied.is_empty() => {
@@ -66,7 +67,7 @@ impl WorkloadImpact {
         }
     }
 
-    /// Formats a JSON pointer for users: it names containers by name, and drops the prefix of the Pod template.
+    /// Formats a JSON pointer into the workload for users, such as `resources.limits of container redis`.
     pub(crate) fn format_pointer_for_display(&self, json_pointer: &str) -> String {
         let short = json_pointer.strip_prefix("/spec/template/spec/").unwrap_or(json_pointer.trim_start_matches('/'));
         let mut segments: Vec<&str> = short.split('/').collect();
@@ -80,7 +81,8 @@ impl WorkloadImpact {
         segments.join(".")
     }
 
-    /// Returns the name of an item in a list of the Pod spec, such as the name of a container.
+    /// Returns the name of the item at `index` in a list of the Pod spec, such as `containers`; `None` if there is no
+    /// such item after the rollout.
     fn find_pod_spec_item_name(&self, list_key: &str, index: &str) -> Option<&str> {
         let object = &self.rollout.as_ref()?.new.stored;
         object.pointer(&format!("/spec/template/spec/{list_key}/{index}/name"))?.as_str()
