@@ -33,7 +33,7 @@ impl fmt::Debug for RedisPassword {
     }
 }
 
-/// A user and its password.
+/// The credentials for `AUTH` on a Redis server: an optional ACL user and an optional password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct RedisLogin {
     /// The ACL user; `None` for the user `default`.

@@ -27,7 +27,7 @@ pub(crate) fn is_host_and_port(text: &str) -> bool {
 }
 
 impl ServerAddress {
-    /// Reads `HOST:PORT` or `WORKLOAD=HOST:PORT`.
+    /// Parses `HOST:PORT` or `WORKLOAD=HOST:PORT`; `None` for any other text.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (workload, address) = match text.rsplit_once('=') {
             Some((workload, address)) => (Some(workload.to_owned()), address),

@@ -22,7 +22,8 @@ pub(super) struct QueryResult {
     /// The directives, such as `replica-announce-ip`, with which the server announces an address other than its own.
     pub(super) announce_directives: Fields,
     pub(super) needs_password: bool,
-    /// True if the login came from a Secret that the server's own container names.
+    /// True if the query failed after a retry with the password from a Secret that the server's own container
+    /// references.
     pub(super) has_tried_own_secret: bool,
 }
 
@@ -52,7 +53,7 @@ pub(super) async fn query_server_state(
             query_config_directives(session, directives, &mut answers).await,
             &mut command_errors,
         )?;
-        // An error here is ignored: only the diagnosis needs these directives, and no rule does.
+        // Errors are ignored for the extra directives that only the outage diagnosis reads, since no rule needs them.
         let diagnosis_directives = list_directives_needed_for_diagnosis(session, &answers);
         let _ = query_config_directives(session, &diagnosis_directives, &mut answers).await;
         let pattern = if mode == "cluster" { "cluster-*" } else { "replica-announce-*" };
@@ -74,7 +75,8 @@ pub(super) async fn query_server_state(
     })
 }
 
-/// Lists the directives that decide whether a state in `INFO` stops writes, and that are not known yet.
+/// Lists the directives that are not in `answers` yet, and that decide whether a symptom in `INFO`, such as a failed
+/// save, is an outage.
 fn list_directives_needed_for_diagnosis(session: &RedisSession<'_>, answers: &Answers) -> Vec<String> {
     let mut names = Vec::new();
     if answers.info.text("rdb_last_bgsave_status") == Some("err") {
@@ -92,7 +94,8 @@ fn list_directives_needed_for_diagnosis(session: &RedisSession<'_>, answers: &An
     names.into_iter().filter(|name| answers.config.text(name).is_none()).map(str::to_owned).collect()
 }
 
-/// Adds an error that affects only one command to `command_errors`, and returns any other error.
+/// Adds an error that affects only one command to `command_errors`, and returns `Ok`. An error that affects all
+/// commands is returned as `Err`.
 fn collect_error_unless_fatal(
     result: Result<(), QueryError>,
     command_errors: &mut Vec<QueryError>,
@@ -120,7 +123,8 @@ async fn query_config_directives(
     Ok(())
 }
 
-/// Queries the directives that match `directive_pattern`. An error leaves them unknown, which affects no rule.
+/// Reads the directives that match `directive_pattern` with `CONFIG GET`. After an error the result is empty, which
+/// affects no rule.
 async fn query_announce_directives(session: &mut RedisSession<'_>, directive_pattern: &str) -> Fields {
     session
         .run_command(ReadOnlyCommand::ConfigGet(directive_pattern))

@@ -21,13 +21,13 @@ type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ServerCredentials {
     entries: Vec<CredentialsEntry>,
-    /// The login of the servers that no entry matches.
+    /// The login for the servers that no entry of the credentials file matches.
     default: RedisLogin,
     /// True if a server that rejects its login is retried with the password from the Secret that its Pod references.
     pub(crate) reads_secrets: bool,
 }
 
-/// A login, with the conditions that a server must meet to get it.
+/// One entry of the credentials file: a login, with the namespace, workload, container or address that it is for.
 #[derive(Debug, Clone)]
 struct CredentialsEntry {
     namespace: Option<String>,
@@ -84,7 +84,8 @@ fn format_line_number_suffix(line: Option<u64>) -> String {
     line.map_or_else(String::new, |line| format!(" at line {line}"))
 }
 
-/// Finds a tab in a line's indentation, or a no-break space there or after the first colon.
+/// Returns an error for the first tab in a line's indentation, or no-break space there or after the line's first colon;
+/// `None` if there is neither.
 fn find_invalid_whitespace_error(text: &str) -> Option<CredentialsError> {
     for (index, line) in text.lines().enumerate() {
         let start = line.trim_start_matches([' ', '-']);
@@ -137,7 +138,8 @@ impl ServerCredentials {
         Ok(Self { entries, default: default_login, reads_secrets: false })
     }
 
-    /// Returns the login of the first entry that matches a server. `address` is `None` for a port-forward.
+    /// Returns the login of the first credentials entry that matches a server, or else the default login. `address` is
+    /// `None` for a port-forward.
     pub(super) fn login_for_container(
         &self,
         query: &WorkloadQuery,
@@ -214,7 +216,8 @@ fn matches_name_with_optional_kind(object: &ObjectRef, name: &str) -> bool {
     }
 }
 
-/// Reads a string field. Numbers and booleans are rejected, since YAML would change a password such as `0123`.
+/// Reads a string field of a credentials entry; `None` if it is absent. Empty strings are rejected. So are numbers and
+/// booleans, since YAML would change a password such as `0123`.
 fn read_nonempty_string_field(
     fields: &Map<String, Value>,
     field_name: &'static str,

@@ -7,7 +7,8 @@ use super::refusal::QueryError;
 use super::route::{ServerRoute, host_without_port};
 use crate::diagnosis::{QueryOutcome, RedisInstance, RejectionReason, ServerEndpoint};
 
-/// The maximum number of missing servers that are added for one workload, since `replicas` may be arbitrarily large.
+/// The most placeholder instances that are added for one workload's unqueried servers, since `replicas` may be
+/// arbitrarily large.
 const MAX_MISSING_MEMBERS: u64 = 64;
 
 /// The workload, container and Pod that a queried server belongs to.
@@ -86,7 +87,8 @@ impl ServerContext<'_> {
             }
             return QueryOutcome::NotQueried(format!("a Redis master, replica or Sentinel on {server_name}"));
         };
-        // With ACL users, the Secret may contain the password of a user whose name is unknown.
+        // If the server has ACL users, its Secret may contain the password of a user whose name is unknown. A refused
+        // password is then no evidence of an outage.
         let has_users = self.container.is_some_and(|container| container.has_users);
         match refusal {
             QueryError::Loading => QueryOutcome::Blocked(RejectionReason::Loading),
@@ -108,38 +110,38 @@ impl ServerContext<'_> {
     }
 }
 
-/// Removes the servers that were reached twice, and adds a member with `response_if_missing` for each server that the
-/// workload should have but that was not queried.
+/// Removes the duplicates of servers that were reached twice. Then adds a placeholder instance with
+/// `outcome_if_missing` for each server or Sentinel that the workload should have, but that was not queried.
 pub(super) fn deduplicate_and_add_missing_members(
     query: &WorkloadQuery,
-    queried_members: Vec<RedisInstance>,
-    response_if_missing: &QueryOutcome,
+    queried_instances: Vec<RedisInstance>,
+    outcome_if_missing: &QueryOutcome,
 ) -> Vec<RedisInstance> {
-    let mut members: Vec<RedisInstance> = Vec::new();
-    for member in queried_members {
-        let id = member.info_text("run_id");
-        members.retain(|known| id.is_empty() || known.info_text("run_id") != id);
-        members.push(member);
+    let mut instances: Vec<RedisInstance> = Vec::new();
+    for instance in queried_instances {
+        let id = instance.info_text("run_id");
+        instances.retain(|known| id.is_empty() || known.info_text("run_id") != id);
+        instances.push(instance);
     }
     let name = format!("a Pod of {}", query.object.name);
     let pods = query.shape.replicas.unwrap_or(1);
     for is_sentinel in [false, true] {
         let in_pod = query.containers.iter().filter(|container| container.is_sentinel == is_sentinel).count();
-        let present = members.iter().filter(|member| member.is_sentinel == is_sentinel).count();
+        let present = instances.iter().filter(|instance| instance.is_sentinel == is_sentinel).count();
         let [in_pod, present] = [in_pod, present].map(|count| u64::try_from(count).unwrap_or(u64::MAX));
         for _ in 0..pods.saturating_mul(in_pod).saturating_sub(present).min(MAX_MISSING_MEMBERS) {
-            members.push(RedisInstance {
+            instances.push(RedisInstance {
                 is_sentinel,
-                ..RedisInstance::new(name.clone(), &query.shape, response_if_missing.clone())
+                ..RedisInstance::new(name.clone(), &query.shape, outcome_if_missing.clone())
             });
         }
     }
-    if members.is_empty() && query.expects_pods {
-        members.push(RedisInstance::new(
+    if instances.is_empty() && query.expects_pods {
+        instances.push(RedisInstance::new(
             name,
             &query.shape,
             QueryOutcome::NotQueried("a container that is known to run Redis".to_owned()),
         ));
     }
-    members
+    instances
 }

@@ -38,7 +38,8 @@ impl PodEndpoint {
 }
 
 impl ServerSurvey {
-    /// Queries the running Pods, and returns the servers of each query in the same order.
+    /// Queries the servers in the workloads' running Pods. Returns one list of servers for each of `queries`, in the
+    /// same order.
     ///
     /// # Errors
     /// Fails if the Pods can't be listed.

@@ -25,7 +25,7 @@ pub(super) struct RunningPod {
     pub(super) member: InstancePod,
 }
 
-/// The restarts of a container.
+/// The restart count and the current state of a container, from its Pod's status.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ContainerRestarts {
     pub(crate) count: u64,
@@ -167,7 +167,8 @@ impl RunningPod {
         self.limits.get(container_name).copied()
     }
 
-    /// Returns a container's memory limit if it is the same in all Pods, since an address may lead to any of the Pods.
+    /// Returns a container's memory limit in bytes if it is the same in all Pods; otherwise `None`. A server that is
+    /// queried by address may be in any of the Pods.
     pub(super) fn memory_limit_if_same_in_all_pods(pods: &[Self], container_name: &str) -> Option<u64> {
         let limit = pods.first()?.memory_limit_bytes(container_name)?;
         pods.iter().all(|pod| pod.memory_limit_bytes(container_name) == Some(limit)).then_some(limit)

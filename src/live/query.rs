@@ -11,7 +11,8 @@ use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
-/// The data that is needed to query a workload's servers. The struct is small, so the continuous audit keeps it.
+/// The data that is needed to query a workload's servers. The continuous audit keeps this small struct between its
+/// queries.
 #[derive(Debug, Clone)]
 pub(crate) struct WorkloadQuery {
     pub(crate) object: ObjectRef,
@@ -20,7 +21,7 @@ pub(crate) struct WorkloadQuery {
     pub(crate) uid: String,
     /// True for a plain workload and for the first component of an operator's resource.
     pub(super) is_first_component: bool,
-    /// The Argo Rollout that references this Deployment's Pod template.
+    /// The Argo Rollout that references this Deployment's Pod template; `None` if there is none.
     pub(super) rollout: Option<ObjectRef>,
     /// False if the workload is scaled to zero.
     pub(super) expects_pods: bool,
@@ -94,10 +95,10 @@ impl WorkloadQuery {
         }
     }
 
-    /// Marks the workload as a component of an operator's resource.
-    pub(crate) fn into_operator_component(mut self, resource: &ObjectRef, is_first: bool) -> Self {
+    /// Records that the queried workload is a component of the operator's custom resource `resource`.
+    pub(crate) fn into_operator_component(mut self, resource: &ObjectRef, is_first_of_resource: bool) -> Self {
         Arc::make_mut(&mut self.shape).resource = resource.clone();
-        Self { is_first_component: is_first, ..self }
+        Self { is_first_component: is_first_of_resource, ..self }
     }
 
     /// Returns the details for running `redis-cli` against the server in `pod`; `None` if the workload has only

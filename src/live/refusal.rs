@@ -27,11 +27,11 @@ pub(crate) enum QueryError {
     OutOfConnections,
     /// The server replied `DENIED`, since protected mode accepts only loopback clients.
     ProtectedMode,
-    /// The named command got any other error reply.
+    /// The named command got an error reply that no other variant covers.
     CommandFailed(&'static str),
     /// The server did not answer within this timeout.
     TimedOut(Duration),
-    /// Nothing listens on the port. The text may name the port.
+    /// Nothing listens on the server's port. The string is the reason, for messages.
     ConnectionRefused(String),
     /// No connection could be made. The string is the reason.
     Unreachable(String),
@@ -39,7 +39,8 @@ pub(crate) enum QueryError {
     Closed,
     /// The server closed a TLS connection.
     ClosedTls,
-    /// The reply is of another protocol, or too large.
+    /// The reply is not valid RESP, or exceeds the limits on size or depth. The string describes the reply, such as
+    /// `too long`.
     NotRedis(&'static str),
 }
 
@@ -65,7 +66,8 @@ impl QueryError {
         }
     }
 
-    /// Returns true if further commands would fail too.
+    /// Returns true if the error concerns the connection, the login or the whole server, so that further commands would
+    /// fail too.
     pub(super) fn affects_all_commands(&self) -> bool {
         self.failed_command_name().is_none()
     }

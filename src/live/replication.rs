@@ -16,10 +16,10 @@ use crate::workload::{Answers, Fields};
 /// The longest wait for a first sync to start. It covers the default `repl-diskless-sync-delay` of 5 seconds and the
 /// timers of master and replica.
 pub(super) const MAX_WAIT: Duration = Duration::from_secs(8);
-/// The wait for replicas to acknowledge the offset of the first sample.
+/// The longest wait for replicas to acknowledge the replication offset that the master reported in its first `INFO`.
 const ACKNOWLEDGEMENT_WAIT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The maximum number of further `INFO` samples that are taken of a sync that has received no data.
+/// The most times that `INFO` is repeated while a replica's sync is in progress but has received no data.
 const SYNC_SAMPLES: usize = 10;
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(60);
 
@@ -62,7 +62,8 @@ fn is_waiting_for_replica_acknowledgement(answers: &Answers) -> bool {
         && answers.list_lagging_replicas().iter().any(|replica| !replica.has_stopped_acknowledging())
 }
 
-/// Combines the master's earlier offset with the replicas' later acknowledgements.
+/// Returns the master's earlier `INFO` with its per-replica lines taken from the later `INFO`. The replicas' later
+/// acknowledgements can then be compared with the master's earlier offset.
 fn merge_later_replica_fields(earlier_info: &Fields, later_info: &Fields) -> Fields {
     let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_info_field(name));
     let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_info_field(name));

@@ -48,7 +48,7 @@ pub(crate) struct OpenServer {
 /// A client that connects to running servers and queries them.
 pub(crate) struct ServerQuerier {
     pub(crate) settings: ConnectionSettings,
-    /// The API client for port-forwards and Secrets; `None` without a cluster.
+    /// The Kubernetes API client for port-forwards and Secrets; `None` if the run has no cluster connection.
     pub(crate) cluster: Option<ClusterReader>,
 }
 

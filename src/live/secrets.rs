@@ -19,14 +19,14 @@ const PASSWORD_VARIABLES: [&str; 8] = [
     "REDIS_PASS",
     "AUTH",
 ];
-/// The variables that name the user of such a password.
+/// The environment variables in which images and charts name the ACL user that a server's password belongs to.
 const USER_VARIABLES: [&str; 4] = ["VALKEY_USER", "VALKEY_USERNAME", "REDIS_USER", "REDIS_USERNAME"];
 const SENTINEL_VARIABLES: [&str; 3] = ["REDIS_SENTINEL_PASSWORD", "VALKEY_SENTINEL_PASSWORD", "SENTINELAUTH"];
 /// The files from which valkey-helm's init container takes the password of the user `default`, in the order that it
 /// tries them.
 const CHART_FILES: [&str; 2] = ["/valkey-users-secret/default", "/valkey-auth-secret/default-password"];
-/// The usual file names of a server's password in a mounted Secret. Plain `password` is omitted, since it may belong to
-/// anything.
+/// The file names under which a mounted Secret commonly holds a server's password. Plain `password` is omitted, since
+/// it may belong to anything.
 const FILE_NAMES: [&str; 3] = ["redis-password", "valkey-password", "keydb-password"];
 /// The maximum number of Secret keys that are tried for one server. With `envFrom` there are many candidates, since
 /// only reading the Secret shows which keys exist.
@@ -42,7 +42,8 @@ pub(crate) struct PasswordKey {
     is_file: bool,
     /// The ACL user from the environment of the container that references this key.
     user: Option<String>,
-    /// True if a variable of the server's own container references this key. Any other key is a guess.
+    /// True if an environment variable of the server's own container references this Secret key. False means that the
+    /// key is only a guess.
     is_own: bool,
 }
 
@@ -158,7 +159,8 @@ pub(super) async fn read_logins_from_first_existing_key(
     Err(QueryError::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
 }
 
-/// Lists the variables that follow `requirepass` in a command line, a script or a variable of flags.
+/// Lists the environment variables that are the value of `requirepass`, as in `--requirepass $PW`, in a container's
+/// command, args or `env` values.
 fn list_variables_after_requirepass(container: &Value) -> Vec<String> {
     let mut line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
     line.extend(array_at(container, "/env").iter().map(|entry| text_at(entry, "/value").to_owned()));
@@ -171,7 +173,8 @@ fn list_variables_after_requirepass(container: &Value) -> Vec<String> {
     variables
 }
 
-/// Lists the paths in `requirepass $(cat PATH)`, followed by the usual password file names in each volume mount.
+/// Lists the files that may contain a server's password: the paths in `requirepass $(cat PATH)`, and then names such as
+/// `redis-password` in each volume mount.
 fn list_candidate_password_files(container: &Value) -> Vec<String> {
     let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ");
     let mut paths = Vec::new();
@@ -216,7 +219,7 @@ fn list_env_from_secret_keys(container: &Value, variable_name: &str) -> Vec<Pass
     keys
 }
 
-/// Finds the Secret key that is mounted at `path` in the container.
+/// Finds the Secret key that is mounted at `path` in the container; `None` if no Secret provides that path.
 fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<PasswordKey> {
     let mut mounts = Vec::new();
     for mount in array_at(container, "/volumeMounts") {

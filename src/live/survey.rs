@@ -25,7 +25,7 @@ pub(crate) const MAX_CONCURRENT_QUERIES: usize = 8;
 pub(crate) struct ServerSurvey {
     pub(crate) querier: ServerQuerier,
     pub(crate) credentials: ServerCredentials,
-    /// True if Pods are queried through port-forwards. Explicit addresses are always queried.
+    /// True if Pods are queried through port-forwards. If false, only the addresses from `--live-address` are queried.
     pub(crate) uses_port_forwards: bool,
 }
 
@@ -106,13 +106,14 @@ impl ServerSurvey {
         Ok(SurveyResult { observations, verdicts: diagnose_all_server_sets(&members) })
     }
 
-    /// Returns the response to record for the servers that a workload should have but that were not queried.
+    /// Returns the outcome to record for the servers that a workload should have but that were not queried: `Down` if
+    /// their Pods are known to be missing, and otherwise `NotQueried`.
     fn response_for_unqueried_servers(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> QueryOutcome {
         if !self.uses_port_forwards {
             return QueryOutcome::NotQueried(format!("a --live-address for each server of {}", query.object.name));
         }
-        // No Pods need not mean an outage: an operator may name its workloads differently, and a DaemonSet may match no
-        // node.
+        // An empty list of Pods does not always mean an outage: an operator may name its workloads differently, and a
+        // DaemonSet may match no node.
         if pods.is_empty() && (query.shape.is_operator_managed() || query.shape.replicas.is_none()) {
             return QueryOutcome::NotQueried(format!("a running Pod of {}", query.object.name));
         }
@@ -197,8 +198,8 @@ impl ServerSurvey {
         self.credentials.reads_secrets.then(|| pod.candidate_password_secret_keys(&container.name))
     }
 
-    /// Builds the target for an explicit address, which is taken to be the workload's first server, or else its first
-    /// Sentinel.
+    /// Prepares the query of an address from `--live-address`. The address is assumed to lead to the workload's first
+    /// server container, or else its first Sentinel container.
     fn build_target_for_address<'a>(
         &'a self,
         query: &'a WorkloadQuery,

@@ -84,12 +84,12 @@ fn parse_client_certificate_and_key(
 fn build_client_config(
     provider: &Arc<CryptoProvider>,
     verifier: CaCertificateVerifier,
-    client: Option<Arc<CertifiedKey>>,
+    client_identity: Option<Arc<CertifiedKey>>,
 ) -> Result<Arc<ClientConfig>, TlsSetupError> {
     let builder = ClientConfig::builder_with_provider(Arc::clone(provider));
     let builder = builder.with_safe_default_protocol_versions().map_err(TlsSetupError::Refused)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
-    Ok(Arc::new(match client {
+    Ok(Arc::new(match client_identity {
         Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))),
         None => builder.with_no_client_auth(),
     }))
