@@ -18,15 +18,15 @@ pub enum Needs {
     Lookup(Arc<Lookup>),
     /// An object that does not exist, or not yet.
     Absent(Arc<ObjectRef>),
-    /// The missing input of a failed look-up, as text that the caller supplied.
+    /// The input that a failed look-up or query was missing, such as a password, as ready-made text.
     Reported(Arc<str>),
     /// The value of an environment variable.
     Variable(Arc<str>),
-    /// Smaller scripts and files: reading the present ones exceeds the budget for work and memory.
+    /// The fact is unknown because reading the workload's scripts and files exceeds the budget for work and memory.
     Budget,
-    /// Any other input that Plimsoll can't read, described by a noun phrase.
+    /// An input that Plimsoll can't read and that no other variant covers, described by a noun phrase.
     Thing(Words),
-    /// The answer to a question that the readable input leaves open, such as "what sed prints".
+    /// The answer to a question that can't be decided from the readable input, such as "what sed prints".
     Answer(Words),
     /// The branch that a start script takes, if the readable input does not decide it.
     Branch(Words),
@@ -38,18 +38,19 @@ pub enum Needs {
 /// object can only appear as a [`Name`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Words {
-    /// A template into which no name is inserted.
+    /// A message template that is complete as it is, without inserted names.
     Plain(&'static str),
-    /// A template with a name for each `{}`.
+    /// A message template together with the names that fill its `{}` placeholders.
     Named(Arc<Named>),
 }
 
-/// A message template with a name for each `{}`.
+/// A message template together with the names, such as file names, that fill its `{}` placeholders.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Named {
     template: &'static str,
     names: Vec<Name>,
-    /// The clause that messages show in place of "depends on" and the template. The clause takes the same names.
+    /// A custom explanation of why the fact is unknown, with the same placeholders as the template; `None` if the
+    /// explanation is "depends on" followed by the template.
     reason: Option<&'static str>,
     /// The depth to which other `Needs` values are nested in `names`.
     depth: usize,
@@ -128,7 +129,8 @@ impl Needs {
         self.with(Name::Directive(name.to_string()))
     }
 
-    /// Gives a [`Needs::thing`] its own [reason](Needs::format_reason_clause), if its phrase can't follow "depends on".
+    /// Replaces the default explanation of a [`Needs::thing`], "depends on …", with `reason`. This is for a phrase that
+    /// can't follow "depends on". Other variants are returned unchanged.
     pub(crate) fn with_reason_clause(self, reason: &'static str) -> Self {
         let Self::Thing(words) = self else { return self };
         let mut named = words.into_template_with_names();
