@@ -18,7 +18,7 @@ pub(crate) const CONTAINER: &str = "/spec/template/spec/containers/0";
 /// One workload that an operator makes from its custom resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Component {
-    /// The name that the operator gives the workload.
+    /// The name of the StatefulSet or Deployment that the operator makes.
     pub(crate) name: String,
     /// The custom resource that the component is made from.
     pub(crate) resource: ObjectRef,
@@ -35,7 +35,8 @@ pub(crate) struct Component {
     pub(crate) directives: Option<Pointer>,
     /// The features that the component lacks, each with the resource's field that would enable it.
     pub(crate) switches: Vec<FeatureSwitch>,
-    /// The notes on ignored or refused fields of the resource. Only the first component that was read has them.
+    /// The notes on ignored or refused fields of the custom resource; empty for all but the resource's first component
+    /// that runs Redis.
     pub(crate) notes: Vec<FieldNote>,
     /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator generates together with the
     /// workload.
@@ -53,17 +54,19 @@ pub(super) struct ComponentFacts {
     pub(super) lacks_governing_service: bool,
     /// True if the operator makes one Pod the master of the others.
     pub(super) is_replicated: bool,
-    /// The workload whose Sentinels monitor this component's servers.
+    /// The workload whose Sentinels monitor this component's servers; `None` if there is none.
     pub(super) watched_by: Option<ObjectRef>,
-    /// The directives that the operator sets on a server whose command is a script, each as name, value and resource
-    /// field.
+    /// The directives that the operator sets with `CONFIG SET` on a server whose command is a script, so that they
+    /// can't be modelled as `args`. Each is a name, a value and the resource field that it comes from.
     pub(super) directives_set_at_runtime: Vec<(String, String, Pointer)>,
-    /// The missing input that explains why directives in `args` have placeholder values.
+    /// The input that is missing to know the real values of directives that have only a placeholder in the component's
+    /// `args`; `None` if there are no placeholders.
     pub(super) placeholder_needs: Option<Needs>,
-    /// The first line of the resource's list of directives that `CONFIG SET` refuses. The operator sends no later line.
+    /// The JSON pointer to the first line in the resource's list of directives that `CONFIG SET` refuses; `None` if
+    /// none is refused. The operator sends no later line.
     pub(super) refused_line: Option<Pointer>,
-    /// The location to advise for a directive with an empty value, if the operator would send the `""` literally to
-    /// `CONFIG SET`.
+    /// The place in the resource where users should put a directive with an empty value, such as `save ""`, because the
+    /// operator would send the quotes literally to `CONFIG SET`; `None` if the operator has no such problem.
     pub(super) location_for_empty_value: Option<&'static str>,
 }
 
@@ -163,8 +166,8 @@ impl Component {
         format!("{}/{finding_subject}", self.name)
     }
 
-    /// Returns the first line of `dynamicConfig` or `customConfig` that `CONFIG SET` refuses. The operator sends no
-    /// later line.
+    /// Returns the first line of `dynamicConfig` or `customConfig` that `CONFIG SET` refuses; `None` if none is
+    /// refused. The operator sends no later line.
     pub(crate) fn first_refused_config_line(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
     }
@@ -180,7 +183,8 @@ impl Component {
         place.object == self.resource && place.at == self.source_block
     }
 
-    /// Renames a model after the resource, and translates the origins of the model's values to the resource's fields.
+    /// Gives a component's model the custom resource's name, and translates the places of the model's values to the
+    /// resource's fields, so that findings point at what the user wrote.
     pub(crate) fn attribute_model_to_resource(&self, workload: &mut Workload) {
         workload
             .attribute_to_operator_resource(self.resource.clone(), &|place| self.translate_place_to_resource(place));

@@ -13,8 +13,8 @@ use crate::kubernetes::{ObjectRef, Pointer, array_at, json};
 /// The JSON pointer to the Pod spec in every component.
 pub(super) const POD: &str = "/spec/template/spec";
 
-/// The maximum number of lines in a generated file that are mapped to their own resource field. Later lines map to the
-/// component's whole block.
+/// The most lines of an operator's generated configuration file that are mapped to their own resource field. Later
+/// lines map to the whole block of the resource that configures the component.
 const MAX_MAPPED_LINES: u32 = 1024;
 
 /// A component under construction. Its methods take JSON pointers into the workload and into the operator's resource.
@@ -49,8 +49,8 @@ impl ConfigFileLine {
 }
 
 impl<'a> ComponentDraft<'a> {
-    /// Starts a workload with this kind and name. `source_block` points to the block of the resource that configures
-    /// it.
+    /// Starts building a component's workload with this kind and name. `source_block` is the JSON pointer to the block
+    /// of the custom resource that configures it, such as `/spec/redis`.
     pub(super) fn new(resource: &'a OperatorResource<'a>, (kind, name): (&str, &str), source_block: &str) -> Self {
         let object = json!({
             "apiVersion": "apps/v1", "kind": kind, "metadata": metadata_in_resource_namespace(resource, name),
@@ -285,11 +285,12 @@ pub(super) fn metadata_in_resource_namespace(resource: &OperatorResource, name: 
     }
 }
 
-/// Builds a probe that pings the server, as a stand-in for the operator's own probe script.
-pub(super) fn build_ping_probe(timings: &[(&str, u64)]) -> Value {
+/// Builds a probe that pings the server, as a stand-in for the operator's own probe script. Each of `timing_fields` is
+/// a probe field with its value, such as `periodSeconds`.
+pub(super) fn build_ping_probe(timing_fields: &[(&str, u64)]) -> Value {
     let mut probe =
         Map::from_iter([("exec".to_owned(), json!({"command": ["sh", "-c", "redis-cli ping | grep PONG"]}))]);
-    probe.extend(timings.iter().map(|(name, value)| ((*name).to_owned(), json!(value))));
+    probe.extend(timing_fields.iter().map(|(name, value)| ((*name).to_owned(), json!(value))));
     Value::Object(probe)
 }
 

@@ -13,7 +13,7 @@ pub(crate) struct Expansion {
     /// False if the operator refuses the resource. `components` then has the workloads that it would make once the
     /// resource is corrected.
     pub(crate) is_accepted_by_operator: bool,
-    /// Fields that have no effect, or that make the operator stop.
+    /// The notes on the resource's fields that the operator ignores, or that make it refuse the resource.
     pub(super) notes: Vec<FieldNote>,
     /// The look-ups that the expansion depends on, not counting the look-ups of each component's model.
     pub(crate) references: Vec<Lookup>,

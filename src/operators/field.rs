@@ -19,11 +19,11 @@ pub(super) const PROBES: [(&str, &str); 3] = [
 /// A field of an operator's resource that Plimsoll can read and write.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ResourceField {
-    /// The dotted path of the block that contains the field, such as `spec.redis`. An entry of `containers` is
-    /// addressed by its name.
+    /// The dotted path of the custom resource's block that contains the field, such as `spec.redis`. An entry of
+    /// `containers` is addressed by its name.
     block_path: String,
     form: FieldForm,
-    /// The dotted path within the block, or the name of a directive.
+    /// The field's dotted path within its block, such as `resources.limits.memory`, or the name of a Redis directive.
     name: String,
 }
 
@@ -34,9 +34,10 @@ pub(super) enum FieldForm {
     Plain,
     /// Command-line options in `command`, such as `--maxmemory`, `768mb`.
     Options,
-    /// A line of the named list, which the operator sends to running servers.
+    /// The directive is one line in the resource's list of this name, such as `customConfig`. The operator sends the
+    /// lines to running servers.
     Lines(&'static str),
-    /// An entry of the map `config`, which the operator sends to running servers.
+    /// The directive is an entry of the resource's map `config`. The operator sends the entries to running servers.
     Config,
 }
 
@@ -66,7 +67,8 @@ pub(super) fn is_probe_timeout_or_delay(container_path: &str) -> bool {
         .is_some_and(|(_, rest)| ["timeoutSeconds", "initialDelaySeconds"].contains(&rest))
 }
 
-/// Splits a container path into the name of a probe and the path within it.
+/// Splits a path such as `livenessProbe.timeoutSeconds` into the probe's name and the rest; `None` if the path is not
+/// inside a probe.
 pub(super) fn split_probe_name_from_path(container_path: &str) -> Option<(&str, &str)> {
     container_path.split_once('.').filter(|(probe, _)| PROBES.iter().any(|(name, _)| name == probe))
 }
@@ -81,17 +83,21 @@ impl ResourceField {
         Self { block_path: block.to_owned(), form, name: name.to_owned() }
     }
 
-    /// Reads a field from the parts of an entry in the mark; `None` if Plimsoll never writes such a field.
-    pub(crate) fn from_mark_entry(block: &str, name: &str, via: Option<&str>) -> Option<Self> {
-        let form = match via {
+    /// Rebuilds a field from an entry of the mark: its block's path, its name and, for a directive, the key of the list
+    /// or map that contains it. Returns `None` if Plimsoll never writes such a field.
+    pub(crate) fn from_mark_entry(block_path: &str, name: &str, directive_list_key: Option<&str>) -> Option<Self> {
+        let form = match directive_list_key {
             None => FieldForm::Plain,
-            via => FieldForm::DIRECTIVES.into_iter().find(|form| form.key_in_block() == via)?,
+            directive_list_key => {
+                FieldForm::DIRECTIVES.into_iter().find(|form| form.key_in_block() == directive_list_key)?
+            }
         };
-        let field = Self::new(block, form, name);
+        let field = Self::new(block_path, form, name);
         let path = field.container_path();
-        let is_written =
-            via.is_some() || is_memory_request_or_limit(&path) || split_probe_name_from_path(&path).is_some();
-        (block.split('.').next() == Some("spec") && is_written).then_some(field)
+        let is_written = directive_list_key.is_some()
+            || is_memory_request_or_limit(&path)
+            || split_probe_name_from_path(&path).is_some();
+        (block_path.split('.').next() == Some("spec") && is_written).then_some(field)
     }
 
     pub(crate) fn block_path(&self) -> &str {
@@ -123,7 +129,7 @@ impl ResourceField {
         self.name.clone()
     }
 
-    /// Returns the field with another name in the same block.
+    /// Returns the field of the given name that is in the same block as this field, and is stored in the same form.
     pub(crate) fn with_other_name(&self, name: &str) -> Self {
         Self::new(&self.block_path, self.form, name)
     }
@@ -140,7 +146,8 @@ impl ResourceField {
         Some(Pointer::new(&format!("/{}/{member}", self.block_path.replace('.', "/"))))
     }
 
-    /// Returns the field's effective value, which is the last value if a list repeats the directive.
+    /// Returns the field's value in `resource`, which is the last value if a list repeats the directive; `None` if it
+    /// is unset.
     pub(crate) fn read_effective_value(&self, resource: &Value) -> Option<Value> {
         self.read_all_values(resource).pop()
     }
@@ -157,8 +164,8 @@ impl ResourceField {
         }
     }
 
-    /// Replaces the effective value, or adds the value. Returns false, and changes nothing, if the resource has an
-    /// unexpected shape.
+    /// Sets the field in `resource`, replacing the last occurrence if a list repeats the directive. Returns false, and
+    /// changes nothing, if a value on the field's path has an unexpected JSON type.
     pub(crate) fn try_set_value(&self, resource: &mut Value, value: &Value) -> bool {
         let Some(place) = self.path_segments().into_iter().try_fold(resource, get_or_create_child) else {
             return false;
@@ -249,7 +256,8 @@ impl ResourceField {
     }
 }
 
-/// Finds an entry of a list by its index or its name.
+/// Returns the position of the list item that `segment` addresses, as an index or by the item's `name`; `None` if there
+/// is no such item.
 fn find_item_by_index_or_name(list: &[Value], segment: &str) -> Option<usize> {
     let index = segment.parse().ok().filter(|index| *index < list.len());
     index.or_else(|| list.iter().position(|entry| text_at(entry, "/name") == segment))
@@ -262,7 +270,8 @@ fn get_child<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
     }
 }
 
-/// Returns the child of an object or list, creating a missing object key or a missing `server` container.
+/// Returns the child of a JSON object or list that `segment` addresses. A missing object key, or a missing container
+/// named `server`, is created. Returns `None` for a scalar, or for any other missing list item.
 fn get_or_create_child<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
     if value.is_null() {
         *value = Value::Object(Map::new());

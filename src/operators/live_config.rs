@@ -28,8 +28,9 @@ pub(super) struct RefusedConfigSet {
     pub(super) reason: &'static str,
 }
 
-/// Applies `lines` to the draft's server, and returns the first line that the server refuses. A line is skipped if its
-/// acceptance depends on the server version.
+/// Applies `lines` to the component's server as `CONFIG SET` would, and stops at the first line that the server
+/// refuses. Returns that line; `None` if none is refused. A line is skipped if its acceptance depends on the server
+/// version.
 pub(super) fn apply_config_set_lines_until_refused(
     draft: &mut ComponentDraft,
     lines: &[ConfigSetLine],

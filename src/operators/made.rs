@@ -20,8 +20,8 @@ pub(crate) type BorrowedComponentInventory<'a> = ComponentInventory<Surroundings
 struct GeneratedObject {
     name: ObjectRef,
     object: Arc<Value>,
-    /// The cached list of all objects of this kind, built on first use. Only the first generated object of a kind
-    /// stores it.
+    /// The cached list of all generated and base objects of this object's kind, built on first use. Only the first
+    /// generated object of a kind stores it.
     list: OnceLock<Vec<Arc<Value>>>,
 }
 
@@ -55,8 +55,8 @@ impl<B: Inventory> Inventory for ComponentInventory<B> {
         let Lookup::All(kind, _) = lookup else { return Seen::Found(std::slice::from_ref(&made.object)) };
         let others = match self.base.look(lookup) {
             Seen::Found(others) => others,
-            // One generated PodDisruptionBudget for the Pods is enough for the rules. For other kinds, an incomplete
-            // list stays unknown.
+            // If the cluster's own list is unknown, the merged list is unknown too. PodDisruptionBudgets are the
+            // exception: the rules need only one that covers the Pods, and the generated one does.
             Seen::Unknown(needs) if **kind != Kind::POD_DISRUPTION_BUDGET => return Seen::Unknown(needs),
             Seen::Absent | Seen::Unknown(_) => &[],
         };

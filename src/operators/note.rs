@@ -7,11 +7,13 @@ use crate::kubernetes::Pointer;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FieldNote {
     pub(crate) kind: NoteKind,
-    /// The field's name as it appears in a finding's identity. The name never contains a list index or a value.
+    /// The field's dotted path without list indexes, which becomes the subject of the finding. It never contains a
+    /// value.
     pub(crate) subject: String,
     /// The JSON pointer to the field in the resource.
     pub(crate) at: Pointer,
-    /// A one-line description of the effect. It quotes no value that may be a secret, and no text of another object.
+    /// A one-line description of why the operator ignores or refuses the field. It quotes no value that may be a
+    /// secret, and no text of another object.
     pub(crate) message: String,
     /// The advice to the user, in the imperative.
     pub(crate) advice: String,
@@ -20,7 +22,7 @@ pub(crate) struct FieldNote {
 /// The operator's reaction to the field of a [`FieldNote`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoteKind {
-    /// The field has no effect.
+    /// The operator ignores the field, so setting it has no effect.
     Ignored,
     /// The API server accepts the resource, and then the operator makes no workloads or no rollouts.
     Refused,

@@ -10,13 +10,12 @@ use crate::kubernetes::{ObjectRef, find_controller_owner};
 /// The highest maxmemory that an operator accepts in a field.
 pub(crate) struct MaxmemoryCeiling {
     pub(crate) bytes: u64,
-    /// The text that precedes the amount in a message, such as `Plimsoll writes at most`.
+    /// The words that introduce the maxmemory ceiling in a message, such as `Plimsoll writes at most`.
     pub(crate) reason: &'static str,
 }
 
-/// The behaviour of the operator of one API group. A `component` parameter is the name of a workload that the operator
-/// makes. In a returned list of fields, the first is the preferred field to write, and a later field overrides an
-/// earlier field.
+/// The behaviour of the operator of one API group. In a returned list of fields, the first is the preferred field to
+/// write, and a later field overrides an earlier field.
 pub(crate) trait ResourceOperator: Sync {
     /// Returns the API group of the operator's resources.
     fn api_group(&self) -> &'static str;
@@ -34,42 +33,45 @@ pub(crate) trait ResourceOperator: Sync {
     fn list_fields_for_container_path(
         &self,
         resource: &Value,
-        component: &str,
+        component_name: &str,
         container_path: &str,
     ) -> Vec<ResourceField>;
 
     /// Lists the resource fields that set `directive` on a component's servers.
-    fn list_fields_for_directive(&self, resource: &Value, component: &str, directive: &str) -> Vec<ResourceField>;
+    fn list_fields_for_directive(&self, resource: &Value, component_name: &str, directive: &str) -> Vec<ResourceField>;
 
     /// Collects the parts of a resource that are certain to go into a component's Pod template, apart from the Redis
     /// container's image, resources and probes. Fields with a default are omitted, since writing out a default restarts
     /// no Pod.
-    fn collect_pod_template_inputs(&self, resource: &Value, component: &str) -> Value;
+    fn collect_pod_template_inputs(&self, resource: &Value, component_name: &str) -> Value;
 
     /// Lists the keys in a resource's spec below which a change restarts no Pod.
     fn spec_keys_that_cause_no_rollout(&self) -> &'static [&'static str];
 
-    /// Returns a merge patch that restarts all Pods and has no other effect. `marker_label` is a map with one label.
+    /// Returns a merge patch for the custom resource that makes the operator restart all Pods, for simulating a
+    /// rollout. `marker_label` is a map with one label, which the patch adds.
     fn build_pod_restart_patch(&self, resource: &Value, marker_label: &Value) -> Value;
 
-    /// Returns the server command that the operator uses if the resource sets none. Options are appended to that
-    /// command.
+    /// Returns the server command that the operator uses if the resource sets none, so that Plimsoll can append options
+    /// to it; `None` if Plimsoll writes no command for this operator.
     fn default_server_command(&self, _resource: &Value) -> Option<Value> {
         None
     }
 
-    /// Explains why the resource has no field that sets a given path of the container.
-    fn explain_missing_field(&self, _component: &str, _container_path: &str) -> Option<String> {
+    /// Explains why the resource has no field that sets a given path of the container; `None` if there is no specific
+    /// explanation.
+    fn explain_missing_field(&self, _component_name: &str, _container_path: &str) -> Option<String> {
         None
     }
 
-    /// Describes the condition under which `field` takes effect, if the resource does not show whether it is met.
+    /// Describes a condition that must be met for `field` to take effect, and that can't be checked from the resource;
+    /// `None` if there is no such condition.
     fn describe_when_field_takes_effect(&self, _resource: &Value, _field: &ResourceField) -> Option<&'static str> {
         None
     }
 
     /// Explains when a restarted server may run for a long time without the maxmemory of `field`, and how to prevent
-    /// that.
+    /// that; `None` if there is no such risk.
     fn explain_missing_maxmemory_after_restart(
         &self,
         _resource: &Value,
@@ -78,8 +80,8 @@ pub(crate) trait ResourceOperator: Sync {
         None
     }
 
-    /// Names the location for a directive that should apply to only one component, if several components share the
-    /// field that Plimsoll writes.
+    /// Names the place in the resource for a directive that should apply to only one component; `None` unless several
+    /// components share the field that Plimsoll writes.
     fn location_for_per_component_directives(&self) -> Option<&'static str> {
         None
     }
@@ -104,17 +106,22 @@ pub(crate) trait ResourceOperator: Sync {
 
 impl dyn ResourceOperator {
     /// Returns true if `field` sets a value or a directive of the named component.
-    pub(crate) fn is_field_used_by_component(&self, resource: &Value, component: &str, field: &ResourceField) -> bool {
+    pub(crate) fn is_field_used_by_component(
+        &self,
+        resource: &Value,
+        component_name: &str,
+        field: &ResourceField,
+    ) -> bool {
         let fields = match field.directive_collection_key() {
-            Some(_) => self.list_fields_for_directive(resource, component, field.name()),
-            None => self.list_fields_for_container_path(resource, component, &field.container_path()),
+            Some(_) => self.list_fields_for_directive(resource, component_name, field.name()),
+            None => self.list_fields_for_container_path(resource, component_name, &field.container_path()),
         };
         fields.contains(field)
     }
 }
 
-/// Returns the last of `fields` that is set, since it overrides the others, or else the first, which is the preferred
-/// field.
+/// Returns the last of `fields` that is set in `resource`, since it overrides the others. If none is set, returns the
+/// first, which is the preferred field to write. Returns `None` only if `fields` is empty.
 pub(crate) fn choose_effective_or_preferred_field(resource: &Value, fields: &[ResourceField]) -> Option<ResourceField> {
     fields.iter().rfind(|field| field.read_effective_value(resource).is_some()).or(fields.first()).cloned()
 }
