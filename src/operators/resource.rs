@@ -16,9 +16,10 @@ pub(crate) struct OperatorResource<'a> {
 /// The choice of how to expand twins, which are workloads that differ from each other only in name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TwinMode {
-    /// Only the first workload is built as a component, and it lists the names of the others.
+    /// Of the workloads that differ only in name, only the first is built as a component, which lists the others'
+    /// names.
     NamesOnly,
-    /// Every workload is built as a component.
+    /// Each of the workloads that differ only in name is built as its own component.
     FullComponents,
 }
 

@@ -92,7 +92,8 @@ pub(super) fn add_server_command_config_and_storage(
     lines.extend(mount_and_include_additional_config(draft, set, notes));
     add_user_volumes(draft);
     draft.append_items_from_resource_list(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
-    // With the gate on, an init container looks for the additional file, and that container lacks the user's mounts.
+    // With the operator's feature gate on, an init container looks for `redis-additional.conf`. That container lacks
+    // the user's mounts, so a file from such a mount is included only with the gate off.
     if let Some(index) = find_user_mount_of_additional_config(resource)
         && gate == ConfigFeatureGate::Off
     {
@@ -109,7 +110,8 @@ pub(super) fn add_server_command_config_and_storage(
     apply_dynamic_config(draft, notes);
 }
 
-/// Returns the configuration lines of a Cluster node, and records if its `nodes.conf` is lost with the Pod.
+/// Returns the configuration lines of a Cluster node. Records a missing feature in `draft` if no volume keeps the
+/// node's `nodes.conf`.
 fn configure_cluster_node(draft: &mut ComponentDraft, set: &StatefulSetLayout) -> [ConfigFileLine; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
@@ -156,8 +158,8 @@ fn add_password_from_env_variable(draft: &mut ComponentDraft) {
     }
 }
 
-/// Adds the user's volumes. A `downwardAPI` volume becomes an equivalent projected volume, the only form that the model
-/// reads.
+/// Adds the volumes of `spec.storage.volumeMount` to the Pod. A `downwardAPI` volume becomes an equivalent projected
+/// volume, the only form that the model reads.
 fn add_user_volumes(draft: &mut ComponentDraft) {
     for (index, volume) in draft.resource.list_at(VOLUMES).iter().enumerate() {
         let volume = match volume.get("downwardAPI") {
@@ -182,7 +184,8 @@ pub(super) fn maxmemory_from_percent_of_limit(draft: &ComponentDraft) -> Option<
     u64::try_from(u128::from(limit) * u128::from(percent) / 100).ok().filter(|bytes| *bytes > 0)
 }
 
-/// Mounts the ConfigMap that `additionalRedisConfig` names, and returns the line that includes its file.
+/// Mounts the ConfigMap that `additionalRedisConfig` names, and returns the line that includes its file. Returns `None`
+/// if the field is unset, or if the ConfigMap lacks the file, which also adds a note.
 fn mount_and_include_additional_config(
     draft: &mut ComponentDraft,
     set: &StatefulSetLayout,
@@ -223,7 +226,7 @@ fn config_map_has_key(config_map: &Value, key: &str) -> bool {
     string_in_map(config_map, "/data", key).or_else(|| string_in_map(config_map, "/binaryData", key)).is_some()
 }
 
-/// Returns the index of the user's own volume mount that may provide the additional configuration file.
+/// Returns the index of the user's own volume mount that may provide `redis-additional.conf`; `None` if no mount does.
 fn find_user_mount_of_additional_config(resource: &OperatorResource) -> Option<usize> {
     resource.list_at(MOUNTS).iter().position(|mount| {
         let path = text_at(mount, "/mountPath").trim_end_matches('/');

@@ -70,15 +70,15 @@ fn list_server_statefulsets(resource: &OperatorResource) -> Vec<StatefulSetLayou
 fn statefulset_for_cluster_role(
     resource: &OperatorResource,
     role: &'static str,
-    block: &'static str,
+    role_block_pointer: &'static str,
 ) -> StatefulSetLayout {
-    let own = format!("{block}/replicas");
+    let own = format!("{role_block_pointer}/replicas");
     let size = if resource.non_null_value_at(&own).is_some() { own } else { SIZE.to_owned() };
     StatefulSetLayout {
         name: format!("{}-{role}", resource.name.name),
         setup: "cluster",
         role,
-        block,
+        block: role_block_pointer,
         size_field: Some(size),
         default_size: 3,
     }
@@ -86,26 +86,26 @@ fn statefulset_for_cluster_role(
 
 fn build_server_draft<'a>(
     resource: &'a OperatorResource<'a>,
-    set: &StatefulSetLayout,
+    layout: &StatefulSetLayout,
     gate: ConfigFeatureGate,
     notes: &mut Vec<FieldNote>,
 ) -> ComponentDraft<'a> {
-    let mut draft = set.start_component_draft(resource);
-    set.add_top_level_resource_settings(&mut draft);
+    let mut draft = layout.start_component_draft(resource);
+    layout.add_top_level_resource_settings(&mut draft);
     // A role's `resources` replaces the shared `resources` entirely.
-    let own = format!("{}/resources", set.block);
-    if set.setup == "cluster" && resource.non_null_value_at(&own).is_some() {
+    let own = format!("{}/resources", layout.block);
+    if layout.setup == "cluster" && resource.non_null_value_at(&own).is_some() {
         draft.copy_field_from_resource(&format!("{CONTAINER}/resources"), &own);
     }
-    config::add_server_command_config_and_storage(&mut draft, set, gate, notes);
+    config::add_server_command_config_and_storage(&mut draft, layout, gate, notes);
     draft
 }
 
 /// Marks `maxmemory` and `maxmemory-policy` as unknown if their values depend on the operator's feature gate.
-fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, set: &StatefulSetLayout) {
+fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &StatefulSetLayout) {
     let resource = draft.resource;
     let [off, on] = [ConfigFeatureGate::Off, ConfigFeatureGate::On].map(|gate| {
-        let workload = build_server_draft(resource, set, gate, &mut Vec::new())
+        let workload = build_server_draft(resource, layout, gate, &mut Vec::new())
             .into_component()
             .read_workload_model(resource.inventory.into());
         workload.and_then(|workload| workload.containers.into_iter().next()?.config)
@@ -148,7 +148,7 @@ fn build_sentinel_component(resource: &OperatorResource) -> Component {
 }
 
 /// Builds the component for the Sentinels embedded in a `RedisReplication`, which have no probes and no
-/// PodDisruptionBudget.
+/// PodDisruptionBudget. Returns `None` if the resource has no embedded Sentinels.
 fn build_embedded_sentinel_component(resource: &OperatorResource, notes: &mut Vec<FieldNote>) -> Option<Component> {
     const EMBEDDED_SIZE: &str = "/spec/sentinel/size";
     if resource.name.kind != "RedisReplication"

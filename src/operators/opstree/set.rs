@@ -26,17 +26,18 @@ pub(super) struct StatefulSetLayout {
     pub(super) setup: &'static str,
     /// The value of the label `role`, such as `leader`.
     pub(super) role: &'static str,
-    /// The resource's block with the probe, PodDisruptionBudget and scheduling settings, such as `/spec` or
-    /// `/spec/redisLeader`.
+    /// The JSON pointer to the resource's block with the probe, PodDisruptionBudget and scheduling settings, such as
+    /// `/spec` or `/spec/redisLeader`.
     pub(super) block: &'static str,
-    /// The resource field with the number of Pods; `None` if the number is fixed.
+    /// The JSON pointer to the resource's field with the number of Pods; `None` if the number is fixed.
     pub(super) size_field: Option<String>,
     /// The number of Pods if `size_field` is `None` or unset in the resource.
     pub(super) default_size: u64,
 }
 
 impl StatefulSetLayout {
-    /// Starts the StatefulSet with its name, size, labels and scheduling.
+    /// Creates a draft of the StatefulSet with only its name, replica count, labels, container security context and
+    /// scheduling.
     pub(super) fn start_component_draft<'a>(&self, resource: &'a OperatorResource<'a>) -> ComponentDraft<'a> {
         let mut draft = ComponentDraft::new(resource, ("StatefulSet", &self.name), self.block);
         draft.set_value_at("/spec/replicas", self.default_size);
@@ -54,8 +55,8 @@ impl StatefulSetLayout {
         draft
     }
 
-    /// Adds the settings from the top level of the resource's `spec`. The Sentinels embedded in a `RedisReplication`
-    /// don't get them.
+    /// Adds the image, resources, probes, sidecars, Services and PodDisruptionBudget that the resource's `spec`
+    /// describes. The Sentinels embedded in a `RedisReplication` don't get these settings.
     pub(super) fn add_top_level_resource_settings(&self, draft: &mut ComponentDraft) {
         let resource = draft.resource;
         draft.generate_governing_service(&format!("{}-headless", self.name));

@@ -101,7 +101,9 @@ impl ResourceOperator for Spotahome {
         Some(format!("write spec.{}.{custom} whole, with its handler", spec_key_for_component(component)))
     }
 
-    /// Applies Freshworks' ceiling to both operators, since a resource does not always show which of them runs it.
+    /// Returns the largest maxmemory that Freshworks' operator accepts in `customConfig`; `None` for another field, or
+    /// without a memory request or limit. Spotahome's operator gets the same ceiling, since a resource does not always
+    /// show which of the two runs it.
     fn maxmemory_ceiling(&self, resource: &Value, field: &ResourceField) -> Option<MaxmemoryCeiling> {
         let amounts =
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
@@ -124,7 +126,7 @@ fn spec_key_for_component(component_name: &str) -> &'static str {
 }
 
 /// Splits a container path into the resource's field for that probe, such as `customLivenessProbe`, and the path within
-/// the probe.
+/// the probe. Returns `None` if the path is not inside a probe.
 fn split_into_custom_probe_field_and_rest(container_path: &str) -> Option<(&'static str, &str)> {
     let (probe, rest) = split_probe_name_from_path(container_path)?;
     PROBES.iter().find(|(name, _)| *name == probe).map(|(_, custom)| (*custom, rest))

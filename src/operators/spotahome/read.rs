@@ -230,36 +230,37 @@ fn default_probe() -> Value {
     build_ping_probe(&[("initialDelaySeconds", 30), ("timeoutSeconds", 5)])
 }
 
-/// Adds the settings that servers and Sentinels have in common. `arguments` follow the program in the default command.
+/// Adds the replica count, labels, container, probes and PodDisruptionBudget, which servers and Sentinels build alike.
+/// `default_arguments` follow the program if the resource sets no command.
 fn add_settings_common_to_servers_and_sentinels(
     draft: &mut ComponentDraft,
-    (block, component): (&str, &str),
-    arguments: &[&str],
+    (block_pointer, container_name): (&str, &str),
+    default_arguments: &[&str],
     notes: &mut Vec<FieldNote>,
 ) {
     let resource = draft.resource;
-    let field = |name: &str| format!("{block}/{name}");
+    let field = |name: &str| format!("{block_pointer}/{name}");
     let container = |name: &str| format!("{CONTAINER}/{name}");
     draft.copy_field_from_resource("/spec/replicas", &field("replicas"));
-    if let Some(replicas) = read_replica_count(resource, block) {
+    if let Some(replicas) = read_replica_count(resource, block_pointer) {
         draft.set_value_at("/spec/replicas", replicas);
     }
     draft.set_selector_and_pod_labels(&json!({
-        "app.kubernetes.io/component": component,
+        "app.kubernetes.io/component": container_name,
         "app.kubernetes.io/name": resource.name.name,
         "app.kubernetes.io/part-of": "redis-failover",
     }));
     let program = if uses_valkey_engine(resource) { "valkey-server" } else { "redis-server" };
     let image = DATED_FACTS.default_server_image(defaults::guess_operator_name_for_default_images(resource));
-    draft.set_value_at(&container("name"), component);
-    draft.copy_named_fields_from_block(CONTAINER, block, &["image", "resources", "command"]);
+    draft.set_value_at(&container("name"), container_name);
+    draft.copy_named_fields_from_block(CONTAINER, block_pointer, &["image", "resources", "command"]);
     draft.set_value_at(&container("image"), resource.text_at_or_default(&field("image"), image));
     if resource.list_at(&field("command")).is_empty() {
-        draft.set_value_at(&container("command"), [&[program], arguments].concat());
+        draft.set_value_at(&container("command"), [&[program], default_arguments].concat());
     }
     draft.set_value_at(&container("readinessProbe"), default_probe());
-    add_custom_probes(draft, block, notes);
-    add_pod_spec_settings(draft, block);
+    add_custom_probes(draft, block_pointer, notes);
+    add_pod_spec_settings(draft, block_pointer);
     if resource.is_true_at(&field("disablePodDisruptionBudget")) {
         draft.record_missing_feature(OperatorFeature::DisruptionBudget, &field("disablePodDisruptionBudget"), "false");
     } else {

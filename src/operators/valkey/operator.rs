@@ -11,9 +11,9 @@ use crate::operators::field::{
 use crate::operators::operator::{ResourceOperator, copy_named_members};
 use crate::operators::resource::OperatorResource;
 
-/// The entry of `containers` that is merged over the operator's server container.
+/// The field path of the `spec.containers` entry named `server`, which is merged over the operator's server container.
 const SERVER: &str = "spec.containers.server";
-/// The keys of `config` that change without a rollout.
+/// The keys of a `ValkeyCluster`'s `spec.config` that the operator applies to running servers, without a rollout.
 const LIVE_CONFIG_KEYS: [&str; 3] = ["maxmemory", "maxmemory-policy", "maxclients"];
 
 pub(in crate::operators) struct Valkey;

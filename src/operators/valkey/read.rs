@@ -17,7 +17,7 @@ use crate::redis::DATED_FACTS;
 pub(super) const CLUSTER_LABEL: &str = "valkey.io/cluster";
 /// The operator's name in the table of default images.
 const OPERATOR: &str = "valkey-operator";
-/// The maximum number of nodes that are listed. A cluster is not meant to have more.
+/// The maximum number of nodes that are listed for one `ValkeyCluster`. A Valkey cluster is not meant to have more.
 const MAX_NODES: usize = 1000;
 /// The memory budget in bytes for the per-node copies of one resource. It limits the number of nodes that are built.
 const MAX_COPIED_BYTES: usize = 16 << 20;
@@ -62,16 +62,16 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
 fn build_node_draft<'a>(
     resource: &'a OperatorResource<'a>,
     cluster_name: &str,
-    (shard, index): (u64, u64),
+    (shard, node_index): (u64, u64),
     notes: &mut Vec<FieldNote>,
 ) -> ComponentDraft<'a> {
-    let name = format!("{cluster_name}-{shard}-{index}");
+    let name = format!("{cluster_name}-{shard}-{node_index}");
     let kind = if resource.text_at("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
     let mut draft = ComponentDraft::new(resource, (kind, &name), "/spec");
     draft.directives = Some("/spec/config");
     draft.set_value_at("/spec/replicas", 1);
     draft
-        .set_selector_and_pod_labels(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": shard.to_string(), "valkey.io/node-index": index.to_string()}));
+        .set_selector_and_pod_labels(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": shard.to_string(), "valkey.io/node-index": node_index.to_string()}));
     if kind == "Deployment" {
         draft.set_value_at("/spec/strategy/type", "Recreate");
     } else {
@@ -173,7 +173,8 @@ fn build_valkey_conf_lines(resource: &OperatorResource, notes: &mut Vec<FieldNot
     lines
 }
 
-/// Returns false for a directive that would make the model misleading.
+/// Returns false for a directive that is left out of the modelled valkey.conf, because it would cause wrong findings:
+/// `shutdown-on-sigterm`, and `aclfile` if the user `default` needs no password.
 fn should_include_directive_in_model(resource: &OperatorResource, directive: &str) -> bool {
     match directive {
         // The ACL file is in a Secret, so modelling `aclfile` would hide that the user `default` needs no password.
