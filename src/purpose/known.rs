@@ -55,9 +55,9 @@ pub(crate) enum PurposeSource {
 pub(crate) struct RepositoryEvidence {
     /// The strictest purpose that plimsoll.toml or the workload's release declares.
     pub(crate) declared: Option<KnownPurpose>,
-    /// The summaries of the client workloads that refer to the workload's Services.
+    /// The JSON summaries of the application workloads that refer to the Redis workload's Services.
     pub(crate) clients: Vec<Arc<Value>>,
-    /// The purposes that are inferred from the clients of the workload's proxies.
+    /// The purposes that are inferred from applications that reach the Redis workload through a proxy.
     pub(crate) through_proxies: Vec<KnownPurpose>,
     /// For a rendered workload, the NetworkPolicies of its namespace that are in plain files next to its source.
     pub(crate) network_policies: Vec<Arc<Value>>,
@@ -86,7 +86,8 @@ impl KnownPurpose {
         }
     }
 
-    /// Returns the strictest of `purposes`, or the first if several are equally strict.
+    /// Returns the strictest of `purposes` (queue, then store, then cache), or the first of equally strict ones.
+    /// Returns `None` if `purposes` is empty.
     pub(crate) fn merge_into_strictest(purposes: impl IntoIterator<Item = Self>) -> Option<Self> {
         purposes.into_iter().reduce(|first, second| {
             let (mut strictest, other) = if second.value > first.value { (second, first) } else { (first, second) };

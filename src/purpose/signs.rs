@@ -63,11 +63,12 @@ pub(crate) struct PurposeEvidence {
 /// The hint that the name of a client's setting gives about the purpose of the server in its value.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) enum SettingUse {
-    /// The setting's name gives no hint, so the evidence from the whole client applies.
+    /// The name of a client's setting gives no hint of the server's purpose, so the client's images and commands
+    /// decide.
     #[default]
     General,
-    /// The setting's name contains "cache". That does not prove a cache, but the client's jobs may be on another
-    /// server.
+    /// The name of a client's setting contains "cache", so no purpose is inferred for the server in its value. The name
+    /// does not prove a cache, but the client's jobs may be on another server.
     Caching,
     Known(Box<PurposeEvidence>),
 }
@@ -76,7 +77,8 @@ pub(crate) enum SettingUse {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ClientEvidence {
     signs: Vec<PurposeEvidence>,
-    /// The applications whose server address is set explicitly. Their other evidence does not apply to further servers.
+    /// The known applications whose own address setting names a server. Their images and commands then imply no purpose
+    /// for the client's other servers.
     addressed: Vec<String>,
 }
 
@@ -186,9 +188,13 @@ impl ClientEvidence {
         usage
     }
 
-    /// Returns the evidence with the strictest purpose for a server that the client names in a setting.
-    pub(crate) fn strictest_evidence_for_setting<'a>(&'a self, usage: &'a SettingUse) -> Option<&'a PurposeEvidence> {
-        match usage {
+    /// Returns the evidence with the strictest purpose for a server that the client names in a setting; `None` if the
+    /// setting's name suggests a cache, or if no evidence applies.
+    pub(crate) fn strictest_evidence_for_setting<'a>(
+        &'a self,
+        setting_hint: &'a SettingUse,
+    ) -> Option<&'a PurposeEvidence> {
+        match setting_hint {
             SettingUse::Known(sign) => Some(sign),
             SettingUse::Caching => None,
             SettingUse::General => {
@@ -200,26 +206,26 @@ impl ClientEvidence {
         }
     }
 
-    fn add_if_new(&mut self, sign: PurposeEvidence) {
-        if !self.signs.contains(&sign) {
-            self.signs.push(sign);
+    fn add_if_new(&mut self, evidence: PurposeEvidence) {
+        if !self.signs.contains(&evidence) {
+            self.signs.push(evidence);
         }
     }
 }
 
-/// Infers the purpose of a server that is bundled with an application. `label` returns the value of a label of the
-/// server.
+/// Infers from its labels the purpose of a server that is bundled with a known application; `None` if the labels name
+/// no such application. `label_value` looks up a label of the server by key.
 pub(crate) fn infer_purpose_from_server_labels<'a>(
     server_name: &str,
-    label: impl Fn(&str) -> Option<&'a str>,
+    label_value: impl Fn(&str) -> Option<&'a str>,
 ) -> Option<KnownPurpose> {
-    let naming: Vec<(&str, &str)> = NAMING_LABELS.iter().filter_map(|key| Some((*key, label(key)?))).collect();
+    let naming: Vec<(&str, &str)> = NAMING_LABELS.iter().filter_map(|key| Some((*key, label_value(key)?))).collect();
     // An application with a queue may have a second server for its cache.
     let may_be_second = server_name.contains("cache");
     let mut purposes = Vec::new();
     for (name, application) in APPLICATIONS.iter() {
         let mut own_labels = application.own_labels.iter();
-        let sign = if own_labels.any(|labels| labels.iter().all(|(key, value)| label(key) == Some(value))) {
+        let sign = if own_labels.any(|labels| labels.iter().all(|(key, value)| label_value(key) == Some(value))) {
             format!("{name}'s labels")
         } else if application.purpose == Purpose::Cache || may_be_second {
             continue;
