@@ -126,7 +126,7 @@ impl SimulatedCluster {
     }
 
     /// Calls the webhook of `phase` if its registration matches the object, and records the warnings and any denial in
-    /// `applied`.
+    /// `applied`. Returns the webhook's response; `None` if no webhook was called.
     async fn call_webhook_if_matching(
         &mut self,
         phase: WebhookPhase,

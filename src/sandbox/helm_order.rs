@@ -44,7 +44,7 @@ const HELM_INSTALL_ORDER: [&str; 35] = [
     "Ingress",
 ];
 
-/// Kinds without a namespace.
+/// The cluster-scoped kinds, which don't get the default namespace.
 const CLUSTER_SCOPED: [&str; 10] = [
     "Namespace",
     "PriorityClass",
@@ -58,7 +58,7 @@ const CLUSTER_SCOPED: [&str; 10] = [
     "APIService",
 ];
 
-/// Returns the position of `kind` in Helm's install order.
+/// Returns the position of `kind` in Helm's install order. A kind that Helm does not list comes last.
 pub(crate) fn helm_install_rank(kind: &str) -> usize {
     HELM_INSTALL_ORDER.iter().position(|other| *other == kind).unwrap_or(HELM_INSTALL_ORDER.len())
 }

@@ -27,7 +27,7 @@ pub(crate) enum WebhookPhase {
 pub(crate) struct RegisteredWebhooks {
     mutating: &'static [RegisteredWebhook],
     validating: &'static [RegisteredWebhook],
-    /// The labels of the namespaces among the manifests.
+    /// The labels of each Namespace object in the user's manifests, by name, for matching `namespaceSelector`s.
     namespaces: BTreeMap<String, Labels>,
 }
 
