@@ -70,7 +70,8 @@ impl ReleaseValuesBuilder<'_> {
         }
         self.set_values(mode.extras);
         self.add_remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
-        // The following chart keys are shared by all servers, so they are set once.
+        // The exporter, spreading, NetworkPolicy, images and password are shared by all servers of a chart, so they are
+        // set once.
         if let Some(server) = servers.first() {
             self.try_set_values_for_step(
                 server,

@@ -14,7 +14,7 @@ use crate::rules::maxmemory::headroom::SafeWriteRate;
 use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size::format_mi_rounded_up;
 
-/// A master with a larger maxmemory forks and syncs slowly.
+/// The maxmemory above which a note advises more shards, because a larger master forks and syncs slowly.
 const LARGE_SHARD_BYTES: u64 = 25 << 30;
 /// The single command thread of Redis may not keep up with more commands per second than this.
 const HIGH_COMMANDS_PER_SECOND: u32 = 50_000;

@@ -19,7 +19,7 @@ pub(crate) enum InfoError {
     SeveralServers,
 }
 
-/// Returns an error if `output` is from several calls of `redis-cli info`, because only the last would count.
+/// Returns an error if `output` has the `INFO` replies of several servers, because parsing would keep only the last.
 pub(crate) fn ensure_single_server_output(output: &str) -> Result<(), InfoError> {
     let servers = output.lines().filter(|line| line.trim().starts_with("used_memory:")).count();
     if servers > 1 { Err(InfoError::SeveralServers) } else { Ok(()) }
@@ -84,7 +84,7 @@ pub(crate) fn estimate_load_from_info(answers: &Answers, fallback_shards: Option
     })
 }
 
-/// Returns the current or the average commands per second, whichever is higher.
+/// Returns the current or the average commands per second, whichever is higher; `None` if `INFO` has neither.
 fn estimate_commands_per_second(info: &Fields) -> Option<u64> {
     let totals = info.number("total_commands_processed").zip(info.number("uptime_in_seconds"));
     totals.map(|(commands, seconds)| commands / seconds.max(1)).max(info.number("instantaneous_ops_per_sec"))
@@ -103,8 +103,8 @@ fn detect_persistence(answers: &Answers) -> PersistenceKind {
     }
 }
 
-/// Returns true if `name` has the form of a `maxmemory-policy`. The name is copied into manifests, so any other text is
-/// rejected.
+/// Returns true if `name` has 1 to 20 lower-case letters and hyphens, like a `maxmemory-policy`. The name is copied
+/// into manifests, so it must have no other characters.
 fn looks_like_eviction_policy(name: &str) -> bool {
     (1..=20).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }

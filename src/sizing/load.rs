@@ -9,7 +9,8 @@ use crate::rules::Writes;
 
 const MIB: u64 = 1 << 20;
 const MAX_DATA_SET_BYTES: u64 = 64 << 40;
-/// With 25% added for growth, today's data fills 80% of maxmemory, which is the threshold of the memory alert.
+/// The default allowance for data growth. With 25% added, today's data fills 80% of maxmemory, which is the threshold
+/// of the memory alert.
 const DEFAULT_GROWTH_PERCENT: u16 = 25;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]

@@ -14,10 +14,10 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 /// The default `save` points of redis-server.
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
-/// With a smaller maxmemory, the server's own memory would be larger than the data.
+/// The smallest maxmemory that is recommended. Below it, the server's own overhead would be larger than the data.
 const SMALLEST_MAXMEMORY: u64 = 64 * MIB;
 
-/// The usual CPU request for a Sentinel.
+/// The CPU request that is recommended for a Sentinel container.
 pub(super) const SENTINEL_CPU_REQUEST: &str = "50m";
 
 /// The recommended sizes of each Pod. Amounts of memory and storage are in bytes.
@@ -28,11 +28,12 @@ pub(crate) struct RecommendedSizes {
     /// The memory that a server needs in addition to maxmemory.
     pub(super) extra_memory: Peak,
     pub(super) peak: u64,
-    /// The duration of a snapshot that the memory calculation assumes.
+    /// The time in seconds that writing an RDB snapshot is estimated to take, which decides the fork's copy-on-write
+    /// memory.
     pub(super) snapshot_seconds: u64,
     /// The writes per second above which a snapshot exceeds the memory limit; `None` if the server never forks.
     pub(super) max_snapshot_write_rate: Option<SafeWriteRate>,
-    /// The memory request and limit.
+    /// The recommended memory limit of the server's container in bytes, which is also its memory request.
     pub(super) limit: u64,
     pub(super) claim: Option<u64>,
     pub(super) cpu_request: &'static str,
@@ -120,7 +121,8 @@ impl RecommendedSizes {
         directives.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]).collect()
     }
 
-    /// Returns the value of `client-output-buffer-limit` for the profile `resilient`; empty for the usual sizes.
+    /// Returns the value of `client-output-buffer-limit` for the profiles `resilient` and `bounded`. The string is
+    /// empty for the other profiles, and if no buffer needs a limit.
     pub(super) fn format_output_buffer_limits(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", OutputBufferClass::Replica), ("pubsub", OutputBufferClass::Subscriber)] {
