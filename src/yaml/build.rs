@@ -24,7 +24,8 @@ const NO_ANCHOR: usize = 0;
 pub(super) struct ParsedValues {
     /// The root value of each document.
     pub(super) values: Vec<Value>,
-    /// True if a key replaced another, by a merge or as a duplicate.
+    /// True if a mapping had a key twice, as a duplicate or through a `<<` merge, so that the earlier value was
+    /// dropped.
     pub(super) has_replaced_keys: bool,
     /// The position of each merge key (`<<`) that changes the value of an earlier key, with the name of that key.
     pub(super) overrides: Vec<(Position, String)>,
@@ -63,7 +64,8 @@ pub(super) fn parse_yaml(text: &str) -> Result<ParsedValues, YamlParseError> {
 
 struct ValueBuilder<'a> {
     parser: Parser<'a, StrInput<'a>>,
-    /// The fields of all open mappings, so that each map is allocated once, at its final size.
+    /// A stack of the entries of all mappings that are still being parsed, so that each map is allocated once, at its
+    /// final size.
     fields: Vec<(String, Value)>,
     anchors: HashMap<usize, (Value, CopyCost)>,
     copied: usize,
@@ -71,7 +73,8 @@ struct ValueBuilder<'a> {
     built: ParsedValues,
 }
 
-/// The size and nesting depth of a value, which an alias copies.
+/// The estimated memory and the nesting depth of a value. Both count against limits each time an alias copies the
+/// value.
 #[derive(Clone, Copy)]
 struct CopyCost {
     bytes: usize,

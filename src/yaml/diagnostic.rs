@@ -11,13 +11,13 @@ use super::span::{Location, Span};
 pub struct Diagnostic {
     /// The file name as the user gave it; `None` if the object does not come from a file.
     pub file: Option<Arc<str>>,
-    /// The position in the file; `None` if it is unknown.
+    /// The range of text in the file that the diagnostic points to; `None` if it is unknown.
     pub span: Option<Span>,
     /// The field path in the object; the root path if the problem is not inside an object.
     pub path: Path,
     /// The description of the problem, on one line.
     pub message: String,
-    /// Advice on how to correct the problem.
+    /// Advice on how to correct the problem; `None` if there is none.
     pub help: Option<String>,
 }
 

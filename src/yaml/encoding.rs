@@ -16,7 +16,7 @@ pub(crate) enum Encoding {
     /// Little-endian UTF-16, which PowerShell's `>` writes.
     Utf16Le,
     Utf16Be,
-    /// One byte per character, as in Windows-1252.
+    /// A file that is not UTF-8 and is read as Windows-1252, with one byte per character.
     Latin1,
     /// UTF-8 with invalid bytes, which are read as U+FFFD. Such a file can't be written back.
     Mixed,
@@ -79,7 +79,8 @@ pub(crate) fn encode_file(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
     }
 }
 
-/// Returns a warning for the first byte outside a comment that is not UTF-8, because kubectl silently replaces it.
+/// Returns a warning for the first byte outside a comment that is not UTF-8, because kubectl silently replaces it;
+/// `None` if there is no such byte.
 pub(crate) fn warn_about_invalid_utf8(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
     if !matches!(encoding, Encoding::Latin1 | Encoding::Mixed) {
         return None;

@@ -1,12 +1,13 @@
 //! Suggests the known name that is closest to a misspelt name.
 
-/// Returns `; did you mean …?` if one of `names` is similar to `input`. Otherwise lists `names` if there are few.
+/// Returns `; did you mean …?` if one of `names` is similar to `input`. Otherwise returns `; write one of …` for up to
+/// 12 names, or else an empty string.
 pub(crate) fn format_name_suggestion(input: &str, names: &[&str]) -> String {
     const FEW: usize = 12;
     format_name_suggestion_with_limit(FEW, input, names)
 }
 
-/// Works like [`format_name_suggestion`], but lists the names only if there are at most `max_listed`.
+/// Works like [`format_did_you_mean_or_choices`], but lists the names only if there are at most `max_listed`.
 pub(crate) fn format_name_suggestion_with_limit(max_listed: usize, input: &str, names: &[&str]) -> String {
     match find_similar_name(input, names) {
         Some(name) => format!("; did you mean `{name}`?"),
@@ -22,8 +23,8 @@ pub(crate) fn find_similar_name<'a>(input: &str, names: &[&'a str]) -> Option<&'
     similar::get_close_matches(input, names, 1, NEAR).first().copied()
 }
 
-/// Returns the name that `input` misspells by letter case or by one typo (two in a long name). Returns `None` if
-/// `input` is itself one of `names`.
+/// Returns the name that `input` misspells by letter case or by one typo (two from 8 bytes on). Returns `None` if
+/// `input` is itself one of `names`, or is close to none of them.
 pub(crate) fn find_correct_spelling<'a>(input: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     const LONG: usize = 8;
     let mut nearest: Option<(usize, &str)> = None;
@@ -59,6 +60,7 @@ fn count_typos(first: &[u8], second: &[u8], max_typos: usize) -> usize {
 }
 
 /// Describes the first character that is invisible or looks like a space, but that YAML does not treat as white space.
+/// Returns `None` if `text` has no such character.
 pub(crate) fn describe_invisible_character(text: &str) -> Option<String> {
     let invisible = text.chars().find(|letter| {
         let has_no_width = matches!(letter, '\u{AD}' | '\u{200B}'..='\u{200F}' | '\u{2060}' | '\u{FEFF}');

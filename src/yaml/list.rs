@@ -14,11 +14,12 @@ use super::part::{DocumentRange, split_documents};
 use super::path::Path;
 use super::span::Position;
 
-/// The most bytes outside the items. A text with more is assumed to contain other objects besides `List`s.
+/// The limit on the bytes of a file that are outside the items of its `List`s. A file with more is assumed to contain
+/// other objects too, and is not split into items.
 const MAX_OUTLINE_BYTES: usize = 64 << 10;
 const JSON_ITEMS_KEY: &[u8] = b"\"items\":";
 
-/// A document of the kind `List`.
+/// The position of a Kubernetes `List` document in a file, with the byte range of each of its items.
 #[derive(Debug, Default)]
 pub(crate) struct ScannedList {
     /// The line of the file on which the document begins.
@@ -29,8 +30,8 @@ pub(crate) struct ScannedList {
     /// The path of the object within an item's text: `[0]` in YAML, where the dash makes the text a sequence, and the
     /// root in JSON.
     pub(crate) item_path: Path,
-    /// The number of lines above this `List` that belong to the items of earlier `List`s, and so are not in the
-    /// outline.
+    /// The number of lines above this `List` that belong to the items of earlier `List`s. The scanner does not keep
+    /// those lines, so they are added to line numbers later.
     hidden_lines: usize,
 }
 
@@ -74,7 +75,8 @@ impl ListScanner {
         Self { at: start, state: ListScanState::Outline, outline: Vec::new(), lists: Vec::new() }
     }
 
-    /// Scans the next line, or the next piece of a long line. Returns `None` if the text has anything but `List`s.
+    /// Scans the next line, or the next piece of a long line. Returns `None` to give up if the file does not seem to
+    /// consist only of Kubernetes `List`s.
     pub(crate) fn scan_line(&mut self, mut line: &[u8]) -> Option<()> {
         while !line.is_empty() {
             let length = match self.state {
@@ -90,8 +92,8 @@ impl ListScanner {
         Some(())
     }
 
-    /// Returns the `List`s; `None` unless parsing the text around the items gives exactly one placeholder for each
-    /// `List`.
+    /// Returns the scanned `List`s after checking them with the YAML parser. The check parses the file with each
+    /// `List`'s items replaced by one placeholder, and gives `None` unless it finds exactly those placeholders.
     pub(crate) fn into_verified_lists(mut self) -> Option<Vec<ScannedList>> {
         let (mut confirmed, mut end) = (0, 0);
         for part in split_documents(&self.outline) {
@@ -114,8 +116,8 @@ impl ListScanner {
         (confirmed == self.lists.len()).then_some(self.lists)
     }
 
-    /// Scans text outside the items. Returns the number of bytes consumed, like the other `scan_` methods for one
-    /// state.
+    /// Scans text outside the items of a `List`, and detects the start of `items`. Returns the number of bytes
+    /// consumed; `None` if there is too much text outside the items.
     fn scan_outside_items(&mut self, line: &[u8]) -> Option<usize> {
         let array = find_json_items_start(line);
         let taken = line.get(..array.unwrap_or(line.len()))?;
@@ -138,10 +140,10 @@ impl ListScanner {
         Some(taken.len())
     }
 
-    fn begin_list(&mut self, heading: &[u8], placeholder: &str, item_path: Path) -> Option<()> {
+    fn begin_list(&mut self, text_before_items: &[u8], placeholder: &str, item_path: Path) -> Option<()> {
         let hidden_lines = self.at.line.checked_sub(1 + memchr::memchr_iter(b'\n', &self.outline).count())?;
         self.lists.push(ScannedList { item_path, hidden_lines, ..ScannedList::default() });
-        self.outline.extend(heading);
+        self.outline.extend(text_before_items);
         self.outline.extend(placeholder.as_bytes());
         Some(())
     }
@@ -243,8 +245,9 @@ fn find_json_items_start(line: &[u8]) -> Option<usize> {
     Some(line.len() - value.trim_ascii_start().strip_prefix(b"[")?.len())
 }
 
-/// Returns the item that stands in for a `List`'s items. A typed list such as `PodList` adds a `kind` to this item and
-/// so fails the comparison, which is intended: the items of a typed list are incomplete on their own.
+/// Returns the placeholder that replaces a `List`'s items when the scan is verified. Parsing a typed list such as
+/// `PodList` adds a `kind` to the placeholder, so the verification fails. That is intended: the items of a typed list
+/// are incomplete on their own.
 fn make_placeholder_item(list_index: usize) -> Value {
     json!({"plimsoll.dev/list": list_index})
 }

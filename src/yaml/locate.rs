@@ -23,10 +23,10 @@ pub(crate) struct SpanQuery {
 /// The part of a scalar whose span is requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ScalarPart {
-    /// The whole value.
+    /// The span of the field's whole value is requested.
     Whole,
-    /// A line and optionally a column, both from 1. They are located only in a literal block (`|`), which keeps its
-    /// lines.
+    /// A line and optionally a column within a string, both from 1. They can be located only in a literal block (`|`),
+    /// which keeps its lines.
     Line(usize, Option<usize>),
     /// The position this many characters after the start of the string.
     Character(usize),
@@ -50,8 +50,8 @@ impl SpanQuery {
 
 /// Returns the span of each query in one document of a file, in the order of `queries`. A field that is not in the text
 /// gets the span of its nearest ancestor.
-pub(crate) fn find_spans(file_bytes: &[u8], part: DocumentRange, queries: &[SpanQuery]) -> Vec<Span> {
-    let text = std::str::from_utf8(part.slice_of_file(file_bytes)).unwrap_or_default();
+pub(crate) fn find_spans(file_bytes: &[u8], document_range: DocumentRange, queries: &[SpanQuery]) -> Vec<Span> {
+    let text = std::str::from_utf8(document_range.slice_of_file(file_bytes)).unwrap_or_default();
     let mut root = QueryNode::default();
     for query in queries {
         let mut node = &mut root;
@@ -61,7 +61,7 @@ pub(crate) fn find_spans(file_bytes: &[u8], part: DocumentRange, queries: &[Span
         node.keeps_text |= matches!(query.inside, ScalarPart::Character(_));
     }
     locate_queried_nodes(text, &mut root);
-    queries.iter().map(|query| root.find_span(text, query).offset_by(part.start_position())).collect()
+    queries.iter().map(|query| root.find_span(text, query).offset_by(document_range.start_position())).collect()
 }
 
 /// A node in the tree of the keys whose spans are requested.
@@ -81,7 +81,7 @@ struct NodeLocation {
     end: usize,
     /// The start and the style of a scalar's text; `None` for other nodes.
     scalar: Option<(Position, ScalarStyle)>,
-    /// The text of a scalar, if a query asks for a character in it.
+    /// The text of a scalar if a query asks for a character in it, and otherwise `None`.
     text: Option<String>,
     /// True if the node has an anchor, so that its value may also appear elsewhere.
     is_anchored: bool,
@@ -132,9 +132,9 @@ impl NodeLocation {
         Span { start: self.start, end: self.start.advanced_past(written) }
     }
 
-    fn span_within_scalar(&self, text: &str, inside: ScalarPart) -> Option<Span> {
+    fn span_within_scalar(&self, text: &str, part: ScalarPart) -> Option<Span> {
         let (start, style) = self.scalar?;
-        match inside {
+        match part {
             ScalarPart::Whole | ScalarPart::Value => None,
             ScalarPart::Line(line, column) => {
                 let is_block = style == ScalarStyle::Literal && start.byte < self.end;
@@ -155,10 +155,10 @@ impl NodeLocation {
 
 /// Returns the start of the first line of a literal block (`|`), and the block's indentation. The parser reports the
 /// first line that is not blank, but the blank lines between the `|` and that line are part of the block too.
-fn find_literal_block_start(text: &str, block: Position) -> Option<(Position, usize)> {
-    let byte = text.get(..block.byte)?.rfind('\n').map_or(0, |end| end + 1);
+fn find_literal_block_start(text: &str, first_non_blank: Position) -> Option<(Position, usize)> {
+    let byte = text.get(..first_non_blank.byte)?.rfind('\n').map_or(0, |end| end + 1);
     let indent = text.get(byte..)?.bytes().take_while(|byte| *byte == b' ').count();
-    let mut first = Position { line: block.line, column: 1, byte };
+    let mut first = Position { line: first_non_blank.line, column: 1, byte };
     for blank in text.get(..byte)?.split_inclusive('\n').rev().take_while(|line| line.trim().is_empty()) {
         first = Position { line: first.line - 1, column: 1, byte: first.byte - blank.len() };
     }

@@ -21,7 +21,7 @@ pub(crate) struct YamlPitfall {
     span: Span,
     message: String,
     help: Option<String>,
-    /// The line, from 1, of a duplicate key's first occurrence.
+    /// The line, from 1, of a duplicate key's first occurrence; `None` for a value that is parsed as a tag.
     first_occurrence_line: Option<usize>,
     /// The text that the author intended, if YAML drops that text as a tag; `None` for a duplicate key.
     pub(crate) intended_text: Option<String>,
@@ -29,14 +29,14 @@ pub(crate) struct YamlPitfall {
 
 impl YamlPitfall {
     /// Converts the pitfall to a diagnostic whose span is relative to the file.
-    pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: DocumentRange) -> Diagnostic {
+    pub(crate) fn into_diagnostic(self, file: &Arc<str>, document_range: DocumentRange) -> Diagnostic {
         let mut message = self.message;
         if let Some(first) = self.first_occurrence_line {
-            message = format!("{message}; first on line {}", part.line - 1 + first);
+            message = format!("{message}; first on line {}", document_range.line - 1 + first);
         }
         let mut diagnostic = Diagnostic::new(self.path, message);
         diagnostic.help = self.help;
-        diagnostic.with_location(file, self.span.offset_by(part.start_position()))
+        diagnostic.with_location(file, self.span.offset_by(document_range.start_position()))
     }
 }
 

@@ -34,8 +34,8 @@ impl DocumentRange {
 
 #[cfg(test)]
 thread_local! {
-    /// The total bytes of all documents that this thread has sliced. Tests use it to check that reading takes linear
-    /// time.
+    /// The total bytes that `DocumentRange::slice_of_file` has returned on this thread. Tests use the count to check
+    /// that reading a file takes linear time.
     pub(crate) static SLICED: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
@@ -70,9 +70,10 @@ pub(crate) fn split_documents(bytes: &[u8]) -> Vec<DocumentRange> {
     splitter.parts
 }
 
-/// Returns the namespace from the header of a Helm release in `skipped`, which is the text between two documents.
-pub(crate) fn find_helm_namespace(skipped: &[u8]) -> Option<&str> {
-    let mut lines = skipped.rsplit(|byte| *byte == b'\n').skip_while(|line| !is_helm_heading(line));
+/// Returns the namespace from the header that Helm prints above a release's objects; `None` if `text_between_documents`
+/// has no such header.
+pub(crate) fn find_helm_namespace(text_between_documents: &[u8]) -> Option<&str> {
+    let mut lines = text_between_documents.rsplit(|byte| *byte == b'\n').skip_while(|line| !is_helm_heading(line));
     std::str::from_utf8(lines.find_map(|line| line.strip_prefix(b"NAMESPACE: "))?.trim_ascii()).ok()
 }
 
@@ -80,9 +81,9 @@ pub(crate) fn find_helm_namespace(skipped: &[u8]) -> Option<&str> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OutputSection {
     Documents,
-    /// The status and the values of a Helm release.
+    /// The header that Helm prints above a release's objects, with the release's status and values.
     Header,
-    /// The objects of a Helm release.
+    /// The manifests and hooks that Helm prints for a release.
     Release,
     /// A chart's NOTES.txt, which is free text up to the next release.
     Notes,
@@ -91,7 +92,7 @@ enum OutputSection {
 
 struct DocumentSplitter<'a> {
     parts: Vec<DocumentRange>,
-    /// The document that is being read.
+    /// The byte range of the document that is being read, which grows with each line.
     part: DocumentRange,
     section: OutputSection,
     /// True while the current document has only blank lines, comments and markers.

@@ -10,12 +10,14 @@ use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, StrInput}
 
 use super::scalar::{is_certainly_a_string, is_nan_or_infinity, resolve_scalar};
 
-/// Real objects are nested less deeply. A deeper object is left to the full parser.
+/// The nesting limit of the fast parser. Real objects are nested less deeply, and a deeper object is left to the full
+/// parser.
 const MAX_DEPTH: usize = 24;
-/// The most keys in one mapping. The duplicate check compares each key with all earlier keys.
+/// The most keys that the fast parser accepts in one mapping, because its duplicate check compares each key with all
+/// earlier keys.
 const MAX_KEYS: usize = 64;
 
-/// The set of fields that are kept of a node, which depends on the node's position in the object.
+/// The position of a node in a Kubernetes object, which decides which of the node's fields the fast parser keeps.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum KeptFields {
     Root,
@@ -67,7 +69,7 @@ pub(crate) fn parse_essential_fields(text: &str) -> Option<Value> {
 
 struct EssentialFieldsParser<'a> {
     parser: Parser<'a, StrInput<'a>>,
-    /// The keys of all open mappings.
+    /// A stack of the keys of all mappings that are still being parsed, for the duplicate check.
     keys: Vec<Cow<'a, str>>,
 }
 

@@ -8,7 +8,7 @@ use super::hint::describe_invisible_character;
 use super::part::DocumentRange;
 use super::span::{Position, Span};
 
-/// Longer messages are truncated, because a long quotation does not help the user.
+/// The length at which a message or quoted key is truncated, because a long quotation does not help the user.
 const MAX_MESSAGE_LENGTH: usize = 200;
 
 /// The reason why a document can't be parsed. The span is relative to the start of the document.
@@ -59,8 +59,8 @@ impl DocumentSyntaxError {
         Self { span: Some(span), message, help: help.or_else(|| suggest_rendering_template(text)) }
     }
 
-    pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: DocumentRange) -> Diagnostic {
-        let span = self.span.unwrap_or(Span::empty_at(Position::START)).offset_by(part.start_position());
+    pub(crate) fn into_diagnostic(self, file: &Arc<str>, document_range: DocumentRange) -> Diagnostic {
+        let span = self.span.unwrap_or(Span::empty_at(Position::START)).offset_by(document_range.start_position());
         let message = truncate_for_message(self.message);
         Diagnostic { file: Some(Arc::clone(file)), span: Some(span), message, help: self.help, ..Diagnostic::default() }
     }
@@ -115,7 +115,8 @@ fn explain_parser_error(source_line: &str, parser_message: &str) -> (String, Opt
     if parser_message.starts_with("simple key expected") {
         return ("expected `key: value`".to_owned(), Some("is the colon missing, or the space after it?".to_owned()));
     }
-    // These errors are not caused by the syntax of the line, so their messages stay unchanged.
+    // Errors about aliases, nesting depth, `.nan` and `<<` are not caused by the syntax of the line, so their messages
+    // stay unchanged.
     if ["an alias to", "its aliases", "it is nested", "`.nan`", "`<<`"]
         .iter()
         .any(|start| parser_message.starts_with(start))

@@ -55,7 +55,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for NormalizedJsonVisitor<LENIENT> {
         Ok(value.into())
     }
 
-    /// A number beyond 64 bits loses precision.
+    /// Converts a 128-bit integer to a JSON number, which loses precision beyond 64 bits.
     fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
         Ok(value.to_string().parse().map_or(Value::Null, Value::Number))
     }

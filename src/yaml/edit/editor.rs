@@ -39,10 +39,15 @@ pub(crate) fn edit_document_allowing_aliases(text: &str, changes: &[ObjectEdit])
 fn apply_edits_to_text(
     text: &str,
     root: &SourceNode,
-    aliased_anchors: Option<BTreeSet<usize>>,
+    protected_anchors: Option<BTreeSet<usize>>,
     changes: &[ObjectEdit],
 ) -> Result<String, EditError> {
-    let mut editor = Editor { text, layout: DocumentStyle::detect(text, root), aliased_anchors, splices: Vec::new() };
+    let mut editor = Editor {
+        text,
+        layout: DocumentStyle::detect(text, root),
+        aliased_anchors: protected_anchors,
+        splices: Vec::new(),
+    };
     for change in changes {
         let mut slot = NodeInContext { key: None, node: root, is_in_flow: false };
         for key in &change.keys {
@@ -95,30 +100,31 @@ impl NodeInContext<'_> {
 struct Editor<'a> {
     text: &'a str,
     layout: DocumentStyle,
-    /// The IDs of the anchors that an alias refers to; `None` if shared values may be edited.
+    /// The IDs of the anchors that an alias refers to, whose values must not be edited; `None` if such values may be
+    /// edited.
     aliased_anchors: Option<BTreeSet<usize>>,
     splices: Vec<Splice>,
 }
 
 impl<'a> Editor<'a> {
-    fn reject_value_shared_by_anchor(&self, slot: NodeInContext) -> Result<(), EditError> {
+    fn reject_value_shared_by_anchor(&self, target: NodeInContext) -> Result<(), EditError> {
         let Some(aliased) = &self.aliased_anchors else { return Ok(()) };
-        if matches!(slot.node.kind, SourceNodeKind::Alias(_)) || aliased.contains(&slot.node.anchor) {
-            return Err(slot.shared_value_error(slot.key.map_or("-", SourceNode::scalar_text)));
+        if matches!(target.node.kind, SourceNodeKind::Alias(_)) || aliased.contains(&target.node.anchor) {
+            return Err(target.shared_value_error(target.key.map_or("-", SourceNode::scalar_text)));
         }
         Ok(())
     }
 
-    fn edit_value(&mut self, slot: NodeInContext, old: &Value, new: &Value) -> Result<(), EditError> {
+    fn edit_value(&mut self, target: NodeInContext, old: &Value, new: &Value) -> Result<(), EditError> {
         if old == new {
             return Ok(());
         }
-        self.reject_value_shared_by_anchor(slot)?;
-        match (&slot.node.kind, old, new) {
+        self.reject_value_shared_by_anchor(target)?;
+        match (&target.node.kind, old, new) {
             (SourceNodeKind::Mapping(entries, style), Value::Object(old), Value::Object(new))
                 if !entries.is_empty() =>
             {
-                self.edit_mapping(slot, (entries, *style), old, new)
+                self.edit_mapping(target, (entries, *style), old, new)
             }
             (SourceNodeKind::Sequence(items, style), Value::Array(old), Value::Array(new))
                 if old.len() == new.len() + 1 =>
@@ -133,38 +139,38 @@ impl<'a> Editor<'a> {
             }
             (SourceNodeKind::Sequence(items, style), Value::Array(old), Value::Array(new)) if !items.is_empty() => {
                 for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                    self.edit_value(slot.find_child(&index.to_string())?, old, new)?;
+                    self.edit_value(target.find_child(&index.to_string())?, old, new)?;
                 }
                 self.append_sequence_items(
-                    slot.node,
+                    target.node,
                     (items, *style),
                     new.get(old.len()..).ok_or(EditError::UnsupportedLayout)?,
                 );
                 Ok(())
             }
             (SourceNodeKind::Scalar(scalar), Value::String(old), Value::String(text))
-                if scalar.header.is_none() && !old.contains('\n') && self.can_write_as_block_scalar(slot, text) =>
+                if scalar.header.is_none() && !old.contains('\n') && self.can_write_as_block_scalar(target, text) =>
             {
-                self.replace_value(slot, new)
+                self.replace_value(target, new)
             }
             (SourceNodeKind::Scalar(scalar), Value::String(_), Value::String(text)) => {
                 match insert_lines_into_literal_block(self.text, scalar, text)
-                    .or_else(|| edit_string_in_place(self.text, slot.node, scalar, text))
+                    .or_else(|| edit_string_in_place(self.text, target.node, scalar, text))
                 {
                     Some(splices) => self.splices.extend(splices),
-                    None => self.replace_value(slot, new)?,
+                    None => self.replace_value(target, new)?,
                 }
                 Ok(())
             }
-            (SourceNodeKind::Alias(_), ..) => self.replace_value(slot, new),
+            (SourceNodeKind::Alias(_), ..) => self.replace_value(target, new),
             _ if is_non_empty_collection(old) => Err(EditError::UnsupportedLayout),
-            _ => self.replace_value(slot, new),
+            _ => self.replace_value(target, new),
         }
     }
 
     fn edit_mapping(
         &mut self,
-        slot: NodeInContext,
+        target: NodeInContext,
         (entries, style): (&[(SourceNode, SourceNode)], StructureStyle),
         old: &Map<String, Value>,
         new: &Map<String, Value>,
@@ -173,14 +179,14 @@ impl<'a> Editor<'a> {
         for (key, value) in new {
             match old.get(key) {
                 Some(old) if old == value => {}
-                Some(old) => self.edit_value(slot.find_child(key)?, old, value)?,
+                Some(old) => self.edit_value(target.find_child(key)?, old, value)?,
                 None => added.push((key, value)),
             }
         }
         let members: Vec<Range<usize>> =
             entries.iter().map(|(key, value)| key.range.start..self.node_end_offset(value)).collect();
         for removed_key in old.keys().filter(|key| !new.contains_key(*key)) {
-            self.reject_value_shared_by_anchor(slot.find_child(removed_key)?)?;
+            self.reject_value_shared_by_anchor(target.find_child(removed_key)?)?;
             let index = entries
                 .iter()
                 .position(|(key, _)| key.scalar_text() == removed_key)
@@ -202,11 +208,11 @@ impl<'a> Editor<'a> {
             let members =
                 added.into_iter().map(|member| self.layout.format_flow_entry(member, ScalarStyle::Plain, lines));
             let end = entries.last().map_or(0, |(_, value)| self.node_end_offset(value));
-            self.append_to_flow_collection(slot.node, end, lines, &members.collect::<Vec<_>>());
+            self.append_to_flow_collection(target.node, end, lines, &members.collect::<Vec<_>>());
             return Ok(());
         }
-        let indent = self.spaces_up_to_column(slot.node.range.start);
-        let (at, lines) = self.find_insertion_point_after(slot.node.range.end, &indent);
+        let indent = self.spaces_up_to_column(target.node.range.start);
+        let (at, lines) = self.find_insertion_point_after(target.node.range.end, &indent);
         for (key, value) in added {
             let entry = self.layout.format_block_entry(key, value, lines);
             self.splices.push((at..at, format!("{}{indent}{entry}", lines.newline)));
@@ -234,15 +240,15 @@ impl<'a> Editor<'a> {
     /// Removes one of several mapping entries or sequence items, with its lines. The comments of its neighbours stay.
     fn remove_collection_member(
         &mut self,
-        members: &[Range<usize>],
+        member_ranges: &[Range<usize>],
         index: usize,
         style: StructureStyle,
     ) -> Result<(), EditError> {
-        if members.len() < 2 {
+        if member_ranges.len() < 2 {
             return Err(EditError::UnsupportedLayout);
         }
-        let removed = members.get(index).ok_or(EditError::UnsupportedLayout)?;
-        let previous = index.checked_sub(1).and_then(|previous| members.get(previous));
+        let removed = member_ranges.get(index).ok_or(EditError::UnsupportedLayout)?;
+        let previous = index.checked_sub(1).and_then(|previous| member_ranges.get(previous));
         let cut = match (previous, style) {
             (Some(previous), StructureStyle::Flow) => previous.end..removed.end,
             (Some(previous), _) => find_line_end(self.text, previous.end)..find_line_end(self.text, removed.end),
@@ -250,21 +256,21 @@ impl<'a> Editor<'a> {
                 let end = find_line_end(self.text, removed.end);
                 removed.start - line_up_to(self.text, removed.start).len()..end + line_break_at(self.text, end).len()
             }
-            (None, _) => removed.start..members.get(1).ok_or(EditError::UnsupportedLayout)?.start,
+            (None, _) => removed.start..member_ranges.get(1).ok_or(EditError::UnsupportedLayout)?.start,
         };
         self.splices.push((cut, String::new()));
         Ok(())
     }
 
-    /// Returns true if the multi-line `text` can be written as a literal block scalar (`|`) under the key of `slot`.
-    fn can_write_as_block_scalar(&self, slot: NodeInContext, text: &str) -> bool {
-        let Some(key) = slot.key else { return false };
-        if slot.is_in_flow || !can_be_literal_block(text) {
+    /// Returns true if the multi-line `text` can be written as a literal block scalar (`|`) under the key of `target`.
+    fn can_write_as_block_scalar(&self, target: NodeInContext, text: &str) -> bool {
+        let Some(key) = target.key else { return false };
+        if target.is_in_flow || !can_be_literal_block(text) {
             return false;
         }
         let indent = self.spaces_up_to_column(key.range.start);
-        let (end, lines) = self.find_insertion_point_after(self.node_end_offset(slot.node), &indent);
-        lines.allows_block && end == self.node_end_offset(slot.node)
+        let (end, lines) = self.find_insertion_point_after(self.node_end_offset(target.node), &indent);
+        lines.allows_block && end == self.node_end_offset(target.node)
     }
 
     fn append_sequence_items(
@@ -297,36 +303,36 @@ impl<'a> Editor<'a> {
         }
     }
 
-    /// Appends members to a flow collection, after the member that ends at `last_end`. `lines` is `Some` if that
-    /// member is on a line of its own.
+    /// Appends members to a flow collection, after the member that ends at the byte offset `last_member_end`. `lines`
+    /// is `Some` if that member is on a line of its own.
     fn append_to_flow_collection(
         &mut self,
         collection: &SourceNode,
-        last_end: usize,
+        last_member_end: usize,
         lines: Option<LineFormat>,
-        members: &[String],
+        formatted_members: &[String],
     ) {
         let separator = lines
             .map_or(self.layout.comma_separator().to_owned(), |lines| format!(",{}{}", lines.newline, lines.indent));
-        let members = members.join(&separator);
-        let rest = self.text.get(last_end..collection.range.end).unwrap_or_default();
+        let formatted_members = formatted_members.join(&separator);
+        let rest = self.text.get(last_member_end..collection.range.end).unwrap_or_default();
         let comment = text_before(rest, find_line_end(rest, 0)).find('#');
         match (lines, comment) {
             // A trailing comment must stay on the line of the value that it describes.
             (Some(LineFormat { newline, indent, .. }), Some(_)) => {
                 let has_comma = rest.trim_start().starts_with(',');
                 let (first, last) = if has_comma { ("", ",") } else { (",", "") };
-                let at = find_line_end(self.text, last_end);
-                self.splices.push((last_end..last_end, first.to_owned()));
-                self.splices.push((at..at, format!("{newline}{indent}{members}{last}")));
+                let at = find_line_end(self.text, last_member_end);
+                self.splices.push((last_member_end..last_member_end, first.to_owned()));
+                self.splices.push((at..at, format!("{newline}{indent}{formatted_members}{last}")));
             }
-            _ => self.splices.push((last_end..last_end, format!("{separator}{members}"))),
+            _ => self.splices.push((last_member_end..last_member_end, format!("{separator}{formatted_members}"))),
         }
     }
 
     /// Replaces a scalar, an alias or an empty collection with the value `new`.
-    fn replace_value(&mut self, slot: NodeInContext, new: &Value) -> Result<(), EditError> {
-        let NodeInContext { key, node, is_in_flow } = slot;
+    fn replace_value(&mut self, target: NodeInContext, new: &Value) -> Result<(), EditError> {
+        let NodeInContext { key, node, is_in_flow } = target;
         let written = self.text.get(node.range.clone()).ok_or(EditError::UnsupportedLayout)?;
         let style = node.as_scalar().map_or(ScalarStyle::Plain, |scalar| scalar.style);
         if let Some(header) = node.as_scalar().and_then(|scalar| scalar.header.clone()) {
@@ -342,7 +348,7 @@ impl<'a> Editor<'a> {
         } else {
             node.range.clone()
         };
-        let is_lines = new.as_str().is_some_and(|text| self.can_write_as_block_scalar(slot, text));
+        let is_lines = new.as_str().is_some_and(|text| self.can_write_as_block_scalar(target, text));
         if let Some(key) = key
             && !is_in_flow
             && (is_non_empty_collection(new) || is_lines)
@@ -360,8 +366,8 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    /// Returns the offset at which a node ends. The parser places an omitted value before the colon, so the colon is
-    /// added.
+    /// Returns the byte offset at which a node ends. The parser places the omitted value of `key:` before the colon, so
+    /// the offset after the colon is returned for it.
     fn node_end_offset(&self, node: &SourceNode) -> usize {
         node.range.end + usize::from(node.range.is_empty() && text_after(self.text, node.range.end).starts_with(':'))
     }

@@ -6,12 +6,12 @@ pub(crate) enum EditError {
     /// The value, or a collection that contains it, also appears elsewhere through an anchor.
     #[error("`{key}` is shared through a YAML anchor")]
     SharedByAnchor {
-        /// The key of the shared value.
+        /// The mapping key of the value that is shared through a YAML anchor, or `-` if the value has no key.
         key: String,
         /// The byte offset of the shared value's key in the text.
         byte: usize,
     },
-    /// The text has a form that the editor does not handle.
+    /// The YAML text can't be parsed as one document, or has a structure that the editor can't change in place.
     #[error("the layout of this document can't be edited")]
     UnsupportedLayout,
 }

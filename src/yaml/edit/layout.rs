@@ -13,7 +13,7 @@ pub(super) struct DocumentStyle {
     pub(super) is_json: bool,
     /// True if a space follows `:` and `,` in flow collections.
     is_spaced: bool,
-    /// One level of indentation.
+    /// The white space of one level of indentation in the document, such as two spaces.
     pub(super) indent_step: String,
     /// The number of columns by which the dash of a list item is indented under its key.
     dash_indent: usize,
@@ -24,7 +24,8 @@ pub(super) struct DocumentStyle {
 pub(super) struct LineFormat<'a> {
     pub(super) newline: &'a str,
     pub(super) indent: &'a str,
-    /// False if the text after the new value could be parsed as part of a block scalar.
+    /// True if the new value may be written as a block scalar (`|`); false if the text after it could be parsed as part
+    /// of that block.
     pub(super) allows_block: bool,
 }
 

@@ -9,8 +9,9 @@ use super::layout::format_scalar;
 use super::lines::{Splice, apply_splices, line_indentation};
 use super::node::{Scalar, SourceNode, SourceNodeKind, SourceTree};
 
-/// Rewrites each scalar of the text to the value that `redact` gives it. Writes `placeholder` if that can't be done
-/// line by line. Returns `None` if the text is not exactly one document.
+/// Redacts a YAML text: `redact` maps the document's JSON value to its redacted form, and each changed scalar is
+/// rewritten. A scalar whose lines can't be rewritten one by one gets `placeholder` on each line. Returns `None` if the
+/// text is not exactly one document.
 pub(crate) fn redact_document(text: &str, placeholder: &str, redact: fn(&Value) -> Value) -> Option<String> {
     let root = SourceTree::parse(text)?.root;
     let redacted = redact(&node_to_json(&root));
@@ -47,30 +48,30 @@ struct YamlRedactor<'a> {
 }
 
 impl YamlRedactor<'_> {
-    fn redact_node(&mut self, node: &SourceNode, redacted: &Value, is_secret: bool) {
-        let is_secret = is_secret || self.secret_anchors.contains(&node.anchor);
+    fn redact_node(&mut self, node: &SourceNode, redacted: &Value, is_wholly_secret: bool) {
+        let is_wholly_secret = is_wholly_secret || self.secret_anchors.contains(&node.anchor);
         match &node.kind {
             SourceNodeKind::Mapping(entries, _) => {
                 // `redacted` has only the last value of a duplicate key, so the earlier values are treated as secret.
                 let mut later_keys = BTreeSet::new();
                 for (key, value) in entries.iter().rev() {
                     let is_replaced = !later_keys.insert(key.scalar_text());
-                    self.redact_node(value, &redacted[key.scalar_text()], is_secret || is_replaced);
+                    self.redact_node(value, &redacted[key.scalar_text()], is_wholly_secret || is_replaced);
                 }
             }
             SourceNodeKind::Sequence(items, _) => {
                 for (index, item) in items.iter().enumerate() {
-                    self.redact_node(item, &redacted[index], is_secret);
+                    self.redact_node(item, &redacted[index], is_wholly_secret);
                 }
             }
             SourceNodeKind::Alias(anchor) if *redacted != "*" => drop(self.secret_anchors.insert(*anchor)),
             SourceNodeKind::Scalar(scalar)
-                if !node.range.is_empty() && (is_secret || node_to_json(node) != *redacted) =>
+                if !node.range.is_empty() && (is_wholly_secret || node_to_json(node) != *redacted) =>
             {
                 let written = self.text.get(node.range.clone()).unwrap_or_default();
                 let masked = redacted
                     .as_str()
-                    .filter(|_| !is_secret)
+                    .filter(|_| !is_wholly_secret)
                     .and_then(|redacted| format_redacted_scalar(written, scalar, redacted));
                 self.splices
                     .push((node.range.clone(), masked.unwrap_or_else(|| self.replace_lines_with_placeholder(written))));
@@ -86,7 +87,8 @@ impl YamlRedactor<'_> {
     }
 }
 
-/// Formats `redacted` as the replacement for a scalar's source text; `None` unless their lines correspond.
+/// Formats `redacted` as the replacement for a scalar's source text; `None` if the replacement can't have the same
+/// number of lines.
 fn format_redacted_scalar(source_text: &str, scalar: &Scalar, redacted: &str) -> Option<String> {
     match scalar.style {
         ScalarStyle::Literal if redacted.split('\n').count() == scalar.text.split('\n').count() => {

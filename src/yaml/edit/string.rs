@@ -48,8 +48,8 @@ pub(super) fn edit_string_in_place(
     Some(splices)
 }
 
-/// Returns the text replacements that insert lines into a literal block (`|`). Returns `None` for any other scalar, and
-/// if the new lines are only appended at the end.
+/// Returns the text replacements that insert lines into a literal block (`|`). Returns `None` if the scalar has another
+/// style, if `new_value` has no more lines, or if its new lines are only appended at the end.
 pub(super) fn insert_lines_into_literal_block(text: &str, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
     let header = scalar.header.as_ref().filter(|_| scalar.style == ScalarStyle::Literal)?;
     let old = &*scalar.text;
@@ -128,7 +128,8 @@ impl AlignedScalar<'_> {
         }
     }
 
-    /// Returns the replacement that appends `lines` after the scalar's last line, which ends at `value_offset`.
+    /// Returns the text replacement that appends `lines` after the scalar's last line, which ends at `value_offset`;
+    /// `None` if the scalar's style does not allow that.
     fn append_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
         let (first, last) = (self.characters.first()?, self.characters.last()?);
         let at = if self.scalar.header.is_some() {
