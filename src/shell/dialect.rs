@@ -6,6 +6,6 @@
 pub(crate) enum Dialect {
     /// `sh`, `dash` or `ash`. Only the behaviour that all of them share is treated as known.
     Posix,
-    /// The shell `bash`.
+    /// The script is known to run in bash, so bash's extensions are interpreted.
     Bash,
 }

@@ -27,7 +27,8 @@ pub(crate) struct ContainerCommand {
 pub(crate) enum RunMode {
     /// The main process of the container.
     Entrypoint,
-    /// The main process, with the execution paths after a branch kept separate. This is slower, but more exact.
+    /// The container's main process, interpreted with the execution paths after a branch kept separate. This is slower
+    /// than joining them, but more exact.
     EntrypointWithSeparatePaths,
     /// The container's `postStart` hook.
     PostStartHook,
@@ -39,7 +40,7 @@ pub(crate) enum RunMode {
 #[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct CommandEffects {
     pub(crate) outcome: ScriptOutcome,
-    /// The files that a hook or sidecar touches.
+    /// The files that a `postStart` hook or a sidecar reads or writes; empty for an entrypoint.
     pub(crate) touched: TouchedFiles,
 }
 
@@ -55,10 +56,13 @@ impl ContainerCommand {
         }
     }
 
-    pub(crate) fn interpret(&self, world: &dyn ContainerAtStartup) -> CommandEffects {
+    pub(crate) fn interpret(&self, container: &dyn ContainerAtStartup) -> CommandEffects {
         let is_by_paths = self.mode == RunMode::EntrypointWithSeparatePaths;
-        let mut interpreter =
-            if is_by_paths { Interpreter::with_separate_execution_paths(world) } else { Interpreter::new(world) };
+        let mut interpreter = if is_by_paths {
+            Interpreter::with_separate_execution_paths(container)
+        } else {
+            Interpreter::new(container)
+        };
         let call = ExpandedCommand::from_manifest_words(self.words.clone());
         let mut state = ShellState::new(self.directory.clone(), self.files.clone());
         if self.has_stdin {

@@ -1,7 +1,7 @@
 //! The shell interpreter, which runs a container's scripts on strings that may be partly unknown.
 //!
-//! The entry point is [`Invocation::interpret`]. The interpreter reads files and variables through a [`ContainerAtStartup`], and
-//! does not depend on Kubernetes types.
+//! The entry point is [`ContainerCommand::interpret`]. The interpreter reads files and variables through a
+//! [`ContainerAtStartup`], and does not depend on Kubernetes types.
 
 mod dialect;
 mod invocation;

@@ -72,25 +72,27 @@ impl CommandCollector {
         }
     }
 
-    fn add_pipeline(&mut self, pipeline: &Pipeline, operator: ControlOperator) {
+    fn add_pipeline(&mut self, pipeline: &Pipeline, preceding_operator: ControlOperator) {
         for (index, command) in pipeline.commands.iter().enumerate() {
-            self.add_command(command, if index == 0 { operator } else { ControlOperator::Pipe });
+            self.add_command(command, if index == 0 { preceding_operator } else { ControlOperator::Pipe });
         }
     }
 
-    fn add_command(&mut self, command: &ShellCommand, operator: ControlOperator) {
+    fn add_command(&mut self, command: &ShellCommand, preceding_operator: ControlOperator) {
         match &command.kind {
             CommandKind::Simple { assignments, words } => {
-                self.add_assignments(assignments, operator);
+                self.add_assignments(assignments, preceding_operator);
                 if !words.is_empty() {
-                    self.add_simple_command(None, words, operator);
+                    self.add_simple_command(None, words, preceding_operator);
                 }
             }
             CommandKind::Declare { arguments, .. } => {
                 for argument in arguments {
                     match argument {
-                        DeclareArgument::Assignment(assignment) => self.add_assignments([assignment], operator),
-                        DeclareArgument::Word(word) => self.add_simple_command(Some("="), [word], operator),
+                        DeclareArgument::Assignment(assignment) => {
+                            self.add_assignments([assignment], preceding_operator)
+                        }
+                        DeclareArgument::Word(word) => self.add_simple_command(Some("="), [word], preceding_operator),
                     }
                 }
             }
@@ -109,24 +111,24 @@ impl CommandCollector {
             }
             CommandKind::Case { subject, arms } => {
                 let patterns = arms.iter().flat_map(|arm| &arm.patterns);
-                self.add_simple_command(Some("case"), std::iter::once(subject).chain(patterns), operator);
+                self.add_simple_command(Some("case"), std::iter::once(subject).chain(patterns), preceding_operator);
                 for arm in arms {
                     self.add_command_list(&arm.body);
                 }
             }
             CommandKind::Function { name, body, .. } => {
-                self.push_command(vec!["function".to_owned(), name.clone()], operator);
+                self.push_command(vec!["function".to_owned(), name.clone()], preceding_operator);
                 self.add_command(body, ControlOperator::Sequence);
             }
-            CommandKind::Condition(words) => self.add_simple_command(Some("[["), words, operator),
-            CommandKind::Arithmetic(word) => self.add_simple_command(Some("[["), [word], operator),
+            CommandKind::Condition(words) => self.add_simple_command(Some("[["), words, preceding_operator),
+            CommandKind::Arithmetic(word) => self.add_simple_command(Some("[["), [word], preceding_operator),
         }
     }
 
     fn add_assignments<'w>(
         &mut self,
         assignments: impl IntoIterator<Item = &'w VariableAssignment>,
-        operator: ControlOperator,
+        preceding_operator: ControlOperator,
     ) {
         for assignment in assignments {
             let mut words = vec!["=".to_owned(), assignment.name.clone()];
@@ -136,7 +138,7 @@ impl CommandCollector {
                     words.extend(items.iter().map(|(_, word)| self.render_word_and_add_substitutions(&word.parts)));
                 }
             }
-            self.push_command(words, operator);
+            self.push_command(words, preceding_operator);
         }
     }
 
@@ -144,17 +146,17 @@ impl CommandCollector {
         &mut self,
         program: Option<&str>,
         words: impl IntoIterator<Item = &'w ShellWord>,
-        operator: ControlOperator,
+        preceding_operator: ControlOperator,
     ) {
         let mut rendered: Vec<String> = program.map(str::to_owned).into_iter().collect();
         for word in words {
             rendered.push(self.render_word_and_add_substitutions(&word.parts));
         }
-        self.push_command(rendered, operator);
+        self.push_command(rendered, preceding_operator);
     }
 
-    fn push_command(&mut self, words: Vec<String>, operator: ControlOperator) {
-        self.commands.push(ScriptCommand { words, preceding_operator: operator, is_substituted: self.is_substituted });
+    fn push_command(&mut self, words: Vec<String>, preceding_operator: ControlOperator) {
+        self.commands.push(ScriptCommand { words, preceding_operator, is_substituted: self.is_substituted });
     }
 
     /// Returns the text of a word, and adds the commands inside its substitutions to the list.

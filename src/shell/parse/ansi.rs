@@ -82,11 +82,11 @@ impl Parser<'_> {
 
     /// Parses the digits of a `\u` or `\U` escape. Bash encodes the character by the locale, so only ASCII is
     /// supported.
-    fn parse_unicode_escape(&mut self, max_digits: usize, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
+    fn parse_unicode_escape(&mut self, max_digits: usize, escape_letter: char, bytes: &mut Vec<u8>) -> Result<()> {
         let digits = self.take_digits(16, max_digits);
         if digits.is_empty() {
             bytes.push(b'\\');
-            push_utf8(bytes, escaped);
+            push_utf8(bytes, escape_letter);
             return Ok(());
         }
         match u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32) {

@@ -140,8 +140,9 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// Parses a piece of an arithmetic expression that is not in single quotes. Bash at first only matches the
-    /// parentheses, also inside `${…}`, and parses the piece when it runs the command, so errors are not certain.
+    /// Parses the next part of an arithmetic expression, which is not in single quotes. Bash at first only matches the
+    /// parentheses, also inside `${…}`, and parses the part when it runs the command. So bash may accept a script with
+    /// an error here.
     fn parse_arithmetic_piece_checking_parentheses(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
         let start = self.reader.offset();
         let result = self.parse_word_piece(QuotingContext::Arithmetic, parts);

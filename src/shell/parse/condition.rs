@@ -8,7 +8,7 @@ use crate::shell::syntax::{CommandKind, ShellWord, WordPart};
 
 /// The letters of the unary operators of `[[ … ]]`, such as the `f` of `-f`.
 const UNARY_OPERATOR_LETTERS: &str = "abcdefghknoprstuvwxzGLNORS";
-/// The binary operators of `[[ … ]]` that are parsed as words, which `<` and `>` are not.
+/// The binary operators of `[[ … ]]`, except `<` and `>`, which are not parsed as words.
 const BINARY_OPERATORS: [&str; 13] =
     ["=", "==", "!=", "=~", "-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-nt", "-ot", "-ef"];
 
@@ -89,12 +89,12 @@ impl Parser<'_> {
         Ok(())
     }
 
-    fn parse_test_operand(&mut self, style: WordSyntax, opening: OpeningToken) -> Result<ShellWord> {
-        let is_parenthesis = style == WordSyntax::Regex && matches!(self.reader.peek_char(), Some('(' | '|'));
+    fn parse_test_operand(&mut self, syntax: WordSyntax, opening: OpeningToken) -> Result<ShellWord> {
+        let is_parenthesis = syntax == WordSyntax::Regex && matches!(self.reader.peek_char(), Some('(' | '|'));
         if !self.is_at_word() && !is_parenthesis || self.peek_reserved_word() == Some("]]") {
             return Err(self.malformed_test_error(opening));
         }
-        self.parse_word_with_syntax(style)
+        self.parse_word_with_syntax(syntax)
     }
 
     /// Consumes a `!` that is a whole word, and returns true if it did.
@@ -102,8 +102,8 @@ impl Parser<'_> {
         self.reader.peek_nth_char(1).is_none_or(is_word_delimiter) && self.reader.consume_if_next("!")
     }
 
-    /// Returns the error for a malformed `[[ … ]]`. The error is certain only at the end of the script: elsewhere bash
-    /// exits with status 0, or discards only this command.
+    /// Returns the error for a malformed `[[ … ]]`. The error counts as invalid syntax only at the end of the script.
+    /// Elsewhere it counts as unsupported, because bash exits with status 0, or discards only this command.
     fn malformed_test_error(&mut self, opening: OpeningToken) -> ShellSyntaxError {
         match self.reader.peek_char() {
             None => ShellSyntaxError::invalid_syntax(opening.line, "`[[` without `]]`"),

@@ -105,9 +105,9 @@ impl Parser<'_> {
         Ok(Arc::new(list))
     }
 
-    /// Parses a command substitution in backquotes as a separate script. A backslash before some characters is removed
-    /// first, and so are line continuations, even inside single quotes. Line numbers after such a continuation are too
-    /// low.
+    /// Parses a command substitution in backquotes as a separate script. A backslash before `$`, a backquote or a
+    /// backslash is removed first, and so are line continuations, even inside single quotes. Line numbers after such a
+    /// continuation are too low.
     pub(super) fn parse_backquote_substitution(
         &mut self,
         quoting: QuotingContext,

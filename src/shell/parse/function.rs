@@ -53,7 +53,7 @@ impl Parser<'_> {
 
     /// Parses the body of a function, which must be a compound command. Dash and busybox also accept a simple command,
     /// which this parser does not support.
-    fn parse_function_body(&mut self, name: String, is_keyword: bool, line: u32) -> Result<ShellCommand> {
+    fn parse_function_body(&mut self, name: String, has_function_keyword: bool, line: u32) -> Result<ShellCommand> {
         self.skip_blank_lines_and_read_here_documents()?;
         let is_compound = self.reader.peek_char() == Some('(')
             || matches!(
@@ -68,6 +68,10 @@ impl Parser<'_> {
             });
         }
         let body = Arc::new(self.parse_command()?);
-        Ok(ShellCommand { kind: CommandKind::Function { name, body, is_keyword }, redirects: Vec::new(), line })
+        Ok(ShellCommand {
+            kind: CommandKind::Function { name, body, is_keyword: has_function_keyword },
+            redirects: Vec::new(),
+            line,
+        })
     }
 }

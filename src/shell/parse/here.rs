@@ -3,7 +3,7 @@
 use super::{Parser, Result};
 use crate::shell::syntax::{CommandKind, CommandList, RedirectKind, ShellCommand, ShellWord, WordPart};
 
-/// Bash does not accept more here-documents on one line.
+/// The most here-documents that bash accepts on one line.
 const MAX_HERE_DOCUMENTS_PER_LINE: usize = 16;
 
 /// A here-document whose body has not been read yet.
@@ -17,7 +17,7 @@ pub(super) struct PendingHereDocument {
 
 impl<'a> Parser<'a> {
     /// Parses the delimiter after `<<` or `<<-`, and returns a redirection whose body is attached later.
-    pub(super) fn parse_here_document_start(&mut self, drops_tabs: bool) -> Result<RedirectKind> {
+    pub(super) fn parse_here_document_start(&mut self, strips_leading_tabs: bool) -> Result<RedirectKind> {
         self.skip_blanks_and_comment();
         if !self.is_at_word() {
             return Err(self.unexpected_token_error());
@@ -28,7 +28,11 @@ impl<'a> Parser<'a> {
                 "more than {MAX_HERE_DOCUMENTS_PER_LINE} here-documents on one line"
             )));
         }
-        self.pending_here_documents.push(PendingHereDocument { delimiter: end, is_quoted, drops_tabs });
+        self.pending_here_documents.push(PendingHereDocument {
+            delimiter: end,
+            is_quoted,
+            drops_tabs: strips_leading_tabs,
+        });
         Ok(RedirectKind::HereDocument(ShellWord::default()))
     }
 

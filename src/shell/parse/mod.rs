@@ -57,7 +57,8 @@ const NESTED_NODE_BYTES: usize = 256;
 pub(crate) struct ParsedScript {
     /// The commands of all lines before the first syntax error.
     pub(crate) list: CommandList,
-    /// The first line that bash, dash and busybox's ash do not all parse alike.
+    /// The first line that bash, dash and busybox's ash do not all parse alike; `None` if they agree on the whole
+    /// script.
     pub(crate) first_bash_only_line: Option<u32>,
     /// The error at which parsing stopped; `None` if the whole script was parsed.
     pub(crate) syntax_error: Option<ShellSyntaxError>,
@@ -151,7 +152,7 @@ impl ShellSyntaxError {
     }
 }
 
-/// The parser's position and state.
+/// The state of parsing one shell script: the cursor, the pending here-documents, and the counters for the limits.
 struct Parser<'a> {
     reader: ScriptCursor<'a>,
     dialect: Dialect,
@@ -173,7 +174,7 @@ struct Parser<'a> {
     /// True in an array inside `$(…)`, where bash 5.2 loses backslashes because it serializes the array again
     /// incorrectly.
     loses_backslashes: bool,
-    /// The predicate that selects the commands for [`find_command_ranges`].
+    /// The predicate that selects the commands whose byte ranges are recorded; `None` if no ranges are recorded.
     is_wanted: Option<fn(&[ShellWord]) -> bool>,
     wanted_ranges: Vec<Range<usize>>,
 }
@@ -198,8 +199,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Parses an embedded text, such as the body of a here-document, with a new parser. Errors in the text are not
-    /// certain to end the script: bash parses the text only when it runs the command, and continues after an error.
+    /// Parses an embedded text, such as the body of a here-document, with a new parser. An error in the text may not
+    /// end the real script: bash parses the text only when it runs the command, and continues after an error.
     fn parse_embedded_text<T>(
         &mut self,
         text: &str,
@@ -263,11 +264,11 @@ impl<'a> Parser<'a> {
 
     /// Records a construct on which the shells differ, and for which this parser does not implement bash's behaviour.
     /// Returns an error if the script is run by bash.
-    fn mark_bash_only_and_fail_if_bash(&mut self, message: &str) -> Result<()> {
+    fn mark_bash_only_and_fail_if_bash(&mut self, construct_description: &str) -> Result<()> {
         self.mark_current_line_bash_only();
         match self.dialect {
             Dialect::Posix => Ok(()),
-            Dialect::Bash => Err(self.unsupported_syntax_error(message)),
+            Dialect::Bash => Err(self.unsupported_syntax_error(construct_description)),
         }
     }
 

@@ -100,7 +100,8 @@ impl Parser<'_> {
                 return Ok(index);
             }
         }
-        // Bash at first looks only for the closing brace, and parses the index at run time, so an error is not certain.
+        // Bash at first looks only for the closing brace, and parses the index at run time. So bash may accept a script
+        // with an error in the index.
         let index = self.parse_array_index().map_err(|error| ShellSyntaxError { is_certain: false, ..error })?;
         if index.parts.iter().any(|part| matches!(part, WordPart::Bare(text) if text.contains('}'))) {
             return Err(self.unsupported_syntax_error("`}` in the index of an array"));
@@ -146,7 +147,7 @@ impl Parser<'_> {
         &mut self,
         opening: OpeningToken,
         quoting: QuotingContext,
-        is_all_arguments: bool,
+        is_at_or_star_parameter: bool,
     ) -> Result<ParameterOperation> {
         let with_colon = self.reader.peek_char() == Some(':');
         let operator = self.reader.peek_nth_char(usize::from(with_colon));
@@ -164,7 +165,7 @@ impl Parser<'_> {
             Some('}') => Ok(ParameterOperation::Value),
             Some(':') => self.parse_substring_operation(opening),
             Some(operator @ ('#' | '%')) => {
-                if is_all_arguments {
+                if is_at_or_star_parameter {
                     self.mark_current_line_bash_only();
                 }
                 self.reader.next_char();
@@ -190,8 +191,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Returns the error for a `${` without a valid name or operator. If a `}` follows, the error is not certain,
-    /// because bash detects it only at run time.
+    /// Returns the error for a `${` without a valid name or operator. If a `}` follows, the error counts as unsupported
+    /// rather than invalid syntax, because bash detects it only at run time.
     fn bad_substitution_error(&self, opening: OpeningToken) -> ShellSyntaxError {
         if self.reader.remaining_text().contains('}') {
             return self.unsupported_syntax_error("`${` without a name, or without an operator after the name");
@@ -274,8 +275,8 @@ impl Parser<'_> {
                 }
                 Some(next) => {
                     let start = self.reader.offset();
-                    // After an unmatched single quote an error is not certain, because bash may treat this text as
-                    // quoted.
+                    // After an unmatched single quote, bash may treat this text as quoted, and so may accept it despite
+                    // an error here.
                     let result = self.parse_word_piece(quoting, &mut parts);
                     result.map_err(|error| ShellSyntaxError { is_certain: error.is_certain && is_paired, ..error })?;
                     if next == '\'' && !quoting.acts_as_unquoted() {

@@ -8,13 +8,13 @@ use crate::shell::syntax::WordPart;
 /// The syntactic context that decides how quotes and backslashes are parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum QuotingContext {
-    /// Outside of quotes.
+    /// The text is outside any quotes or here-document.
     Bare,
     /// In the pattern of `"${NAME#pattern}"`, where quoting starts afresh despite the outer double quotes.
     Pattern,
     /// In the pattern of `${NAME#pattern}` inside a here-document.
     HerePattern,
-    /// Inside `"…"`.
+    /// The text is inside double quotes, `"…"`.
     Double,
     /// In the `word` of `"${NAME-word}"`, inside double quotes.
     DoubleWord,
@@ -24,7 +24,7 @@ pub(super) enum QuotingContext {
     Here,
     /// In the `word` of `${NAME-word}` in the body of a here-document.
     HereWord,
-    /// Inside `$((…))`.
+    /// The text is inside an arithmetic expansion, `$((…))`.
     Arithmetic,
 }
 

@@ -5,7 +5,7 @@ pub(super) struct ScriptCursor<'a> {
     text: &'a str,
     /// The byte offset of the cursor.
     offset: usize,
-    /// The byte offsets of the line breaks.
+    /// The byte offset of each line break in the script, in order, for computing line numbers.
     line_break_offsets: Vec<usize>,
     first_line: u32,
 }

@@ -22,9 +22,9 @@ const OPERATORS: [RedirectOperator; 7] = [
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DescriptorPrefix {
     Nothing,
-    /// A number with this many digits.
+    /// A file descriptor number before a redirection operator, such as the `2` of `2>`, with its count of digits.
     Digits(usize),
-    /// Bash's `{NAME}`, with its length in characters.
+    /// Bash's `{NAME}` before a redirection operator, as in `{fd}>file`, with its length in characters.
     Variable(usize),
 }
 

@@ -17,7 +17,7 @@ struct SimpleCommandParts {
     /// The arguments of a builtin that declares variables, such as `export`.
     arguments: Vec<DeclareArgument>,
     redirects: Vec<Redirect>,
-    /// True if a redirection follows the first word.
+    /// True if a redirection comes after the command's name, so that an array assignment may no longer follow.
     is_redirected: bool,
 }
 
@@ -198,8 +198,8 @@ impl Parser<'_> {
         Ok(VariableAssignment { name, index, is_append, value })
     }
 
-    /// Returns the error for an unexpected `(`. After `?`, `*`, `+`, `@` or `!` the error is not certain, because
-    /// `extglob` may have been enabled outside the script.
+    /// Returns the error for an unexpected `(`. After `?`, `*`, `+`, `@` or `!` the error counts as unsupported rather
+    /// than invalid syntax, because `extglob` may have been enabled outside the script.
     pub(super) fn unexpected_parenthesis_error(&self) -> ShellSyntaxError {
         let is_pattern = self.reader.is_preceded_by(['?', '*', '+', '@', '!']);
         if is_pattern && self.reader.is_next("(") {

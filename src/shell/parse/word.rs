@@ -10,9 +10,9 @@ use crate::shell::syntax::{ShellWord, WordPart};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum WordSyntax {
     Plain,
-    /// Extended glob patterns, such as `@(a|b)`.
+    /// The word may contain extended glob patterns, such as `@(a|b)`.
     ExtendedGlob,
-    /// The parentheses and `|` of a regular expression.
+    /// The word is the regular expression after `=~`, and may contain unquoted parentheses and `|`.
     Regex,
 }
 
@@ -45,8 +45,9 @@ impl Parser<'_> {
         Ok(word)
     }
 
-    /// Flags a word that bash splits into other fields than other shells do: bash expands braces, and does not split a
-    /// word that contains a literal `$`.
+    /// Marks the line as bash-only if bash splits `word` into other fields than other shells do: bash expands braces,
+    /// and does not split a word that contains a literal `$`. Fails if the script runs in bash and that behaviour is
+    /// not implemented.
     pub(super) fn check_word_splitting_is_portable(&mut self, word: &ShellWord, start_offset: usize) -> Result<()> {
         if may_have_brace_expansion(word) {
             self.mark_current_line_bash_only();

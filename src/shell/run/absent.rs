@@ -39,13 +39,14 @@ impl Interpreter<'_> {
         self.dialect == Dialect::Posix && BASH_ONLY_BUILTINS.contains(&name)
     }
 
-    /// Returns true if the command has a long option and the image lacks bash. The program is then assumed to be
-    /// busybox, which accepts few long options.
+    /// Returns true if the command has an option that starts with `--` and the image lacks bash. The program is then
+    /// assumed to be busybox's, which may reject such an option.
     pub(super) fn may_reject_long_options(&self, call: &ExpandedCommand, state: &ShellState) -> bool {
         call.arguments().iter().any(is_long_option) && self.image_lacks_program("bash", state)
     }
 
-    /// Returns true if the image is known to lack a program, and no command has installed the program.
+    /// Returns true if `name` is `bash`, `envsubst`, `gawk` or `sudo`, the image is known to lack that program, and no
+    /// command has installed it.
     pub(super) fn image_lacks_program(&self, name: &str, state: &ShellState) -> bool {
         OFTEN_MISSING_PROGRAMS.contains(&name)
             && matches!(state.files.look_up_path(&format!("/usr/bin/{name}"), self.world), PathEntry::Missing)

@@ -12,7 +12,8 @@ use crate::shell::tools::pattern::{MatchLength, Pattern, RemovalSide};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
 impl Interpreter<'_> {
-    /// Expands `${NAME:-word}` or `${NAME:+word}`. `value` is `None` if the variable is unset.
+    /// Expands `${NAME:-word}` or `${NAME:+word}`. `value` is `None` if the variable is unset. Returns `None` if the
+    /// execution path ends.
     pub(super) fn expand_default_or_alternative(
         &mut self,
         value: Option<PartialText>,
@@ -205,25 +206,25 @@ impl Interpreter<'_> {
 fn replace_pattern(
     pattern: &Pattern,
     value: &PartialText,
-    place: ReplaceScope,
+    scope: ReplaceScope,
     replacement: &PartialText,
 ) -> PartialText {
     let character = pattern.to_literal_string().filter(|literal| literal.chars().count() == 1);
     let Some(character) = character.and_then(|literal| literal.chars().next()) else {
-        return pattern.replace_matches(value, place, replacement);
+        return pattern.replace_matches(value, scope, replacement);
     };
     let may_outgrow = value.size_in_bytes().saturating_mul(replacement.size_in_bytes()) > MAX_OUTPUT;
     if may_outgrow
-        || place != ReplaceScope::All
+        || scope != ReplaceScope::All
         || value.pieces().iter().any(|piece| unknown_piece_may_contain(piece, character))
     {
-        return pattern.replace_matches(value, place, replacement);
+        return pattern.replace_matches(value, scope, replacement);
     }
     let mut replaced = PartialText::default();
     for piece in value.pieces() {
         match piece {
             TextPiece::Known(known) if known.contains(character) => {
-                replaced.push_text(&pattern.replace_matches(&PartialText::from(known.as_str()), place, replacement));
+                replaced.push_text(&pattern.replace_matches(&PartialText::from(known.as_str()), scope, replacement));
             }
             piece => replaced.push_piece(piece),
         }
@@ -239,8 +240,8 @@ fn to_match_length(is_longest: bool) -> MatchLength {
     if is_longest { MatchLength::Longest } else { MatchLength::Shortest }
 }
 
-/// Returns the `Shape` of the value of a variable whose name is partly known. The kubelet sets the variables of
-/// Services to names and numbers.
+/// Returns the characters that the value of a variable with a partly known name may contain. A Service's host or port
+/// variable has no white space, because the kubelet sets it. Any other variable may contain anything.
 fn infer_value_shape_from_variable_name(name: &PartialText) -> TextShape {
     if name.pieces().iter().any(has_service_variable_suffix) { TextShape::Field } else { TextShape::Any }
 }
@@ -263,7 +264,7 @@ fn edit_value_if_known(
     UnknownPiece::new(shape, Needs::thing("a part of the value of {}").with(variable_name)).into()
 }
 
-fn take_substring(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
+fn take_substring(text: &str, offset: i64, length_if_given_and_known: Option<Option<i64>>) -> Option<String> {
     if !text.is_ascii() {
         return None;
     }
@@ -272,7 +273,7 @@ fn take_substring(text: &str, offset: i64, length: Option<Option<i64>>) -> Optio
     if start < 0 || start > size {
         return Some(String::new());
     }
-    let end = match length {
+    let end = match length_if_given_and_known {
         None => size,
         Some(None) => return None,
         Some(Some(length)) if length < 0 => size + length,

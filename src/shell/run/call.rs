@@ -13,7 +13,7 @@ pub(crate) struct ExpandedCommand {
     pub(super) words: Vec<PartialText>,
     /// Groups of words that are either all present or all absent, each with the index in `words` that it precedes.
     pub(super) optional: Vec<(usize, Arc<[PartialText]>)>,
-    /// The description of an unknown number of further words, if any may follow `words`.
+    /// The shape and the missing input of an unknown number of words after `words`; `None` if no more words follow.
     pub(super) unknown_tail: Option<UnknownPiece>,
     /// True if the name is not looked up among shell functions, as after `command` or when another program runs it.
     pub(super) skips_functions: bool,
@@ -53,7 +53,8 @@ impl ExpandedCommand {
         call
     }
 
-    /// Returns the command that remains after the first `count` words are removed.
+    /// Returns the command that remains after the first `count` words are removed, as for `exec` or `command`. Its name
+    /// is not looked up among shell functions.
     pub(super) fn skip_words(&self, count: usize) -> Self {
         let mut remaining = self.clone();
         if remaining.optional.iter().any(|(index, _)| *index <= count) {
@@ -107,8 +108,8 @@ impl ExpandedCommand {
     }
 }
 
-/// Returns an `Unknown` that stands for any number of words like `words`. Its shape allows the empty string, because
-/// reading past the last word yields an empty value.
+/// Returns an `UnknownPiece` that stands for any number of words like `words`. Its shape allows the empty string,
+/// because reading past the last word yields an empty value.
 fn summarize_as_unknown_words<'t>(words: impl IntoIterator<Item = &'t PartialText>) -> UnknownPiece {
     let mut summary = UnknownPiece::new(TextShape::Field, Needs::thing("the elements of an array"));
     for (index, word) in words.into_iter().enumerate() {
