@@ -65,7 +65,7 @@ impl Interpreter<'_> {
             .get_or_insert_with(|| Needs::answer("what `{}` sets while the server runs").with(program_name));
     }
 
-    /// Returns true if a server may be running while the current command runs.
+    /// Returns true if the script has left a server running, or the current command runs in the background, beside one.
     pub(super) fn server_may_be_running(&self, state: &ShellState) -> bool {
         self.background_depth > 0 || state.has_server
     }
@@ -120,7 +120,8 @@ pub(super) fn xargs_starts_client(call: &ExpandedCommand) -> bool {
     words.next().is_some_and(|word| base_name(word).ends_with("-cli"))
 }
 
-/// Returns true if a client reads from standard input: it has no command argument, or has `-x`, `-X` or `--pipe`.
+/// Returns true if `redis-cli` with these arguments reads its standard input: it has no Redis command as an argument,
+/// or has `-x`, `-X` or `--pipe`.
 fn reads_commands_from_stdin(arguments: &[&str]) -> bool {
     let mut arguments = arguments.iter();
     while let Some(word) = arguments.next() {

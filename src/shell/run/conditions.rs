@@ -1,4 +1,4 @@
-//! `case`, `[[ … ]]`, `((…))` and `test`.
+//! Runs the shell's conditions (`case`, `[[ … ]]` and `((…))`), and gives `test` access to the container's files.
 
 use super::arrays::ArrayElement;
 use super::interpreter::Interpreter;
@@ -23,7 +23,8 @@ impl Interpreter<'_> {
         self.run_case_arms(&subject, arms, state)
     }
 
-    /// Runs each `case` arm that may match, up to the first arm that certainly matches.
+    /// Runs each `case` arm that may match, up to the first arm that certainly matches. Returns the final state of each
+    /// execution path.
     fn run_case_arms(&mut self, subject: &PartialText, arms: &[CaseArm], mut state: ShellState) -> Vec<ShellState> {
         let mut ends = Vec::new();
         for (index, arm) in arms.iter().enumerate() {
@@ -105,7 +106,8 @@ impl Interpreter<'_> {
         Some(pattern.matches(subject))
     }
 
-    /// Runs `[[ … ]]`. Under `sh` the exit status is unknown, because dash lacks this syntax.
+    /// Runs `[[ … ]]`; `None` if the execution path ends. Under `sh` the exit status is unknown, because dash lacks
+    /// this syntax.
     pub(super) fn run_double_bracket_test(&mut self, words: &[ShellWord], mut state: ShellState) -> Option<ShellState> {
         let answer = match self.dialect {
             Dialect::Bash => self.evaluate_double_bracket_test(words, &mut state)?,
@@ -114,7 +116,7 @@ impl Interpreter<'_> {
         Some(ShellState { status: ExitStatus::from_success(answer), ..state })
     }
 
-    /// Runs the arithmetic command `(( … ))`.
+    /// Runs the arithmetic command `(( … ))`; `None` if the execution path ends.
     pub(super) fn run_arithmetic_command(&mut self, word: &ShellWord, mut state: ShellState) -> Option<ShellState> {
         let text = self.expand_word_without_splitting(word, &mut state)?;
         let value = self.evaluate_arithmetic(&text, &mut state);
@@ -125,7 +127,7 @@ impl Interpreter<'_> {
         Some(ShellState { status, ..state })
     }
 
-    /// Expands `$(( … ))` to a number, which may be unknown.
+    /// Expands `$(( … ))` to a number, which may be unknown; `None` if the execution path ends.
     pub(super) fn expand_arithmetic(&mut self, word: &ShellWord, state: &mut ShellState) -> Option<PartialText> {
         let text = self.expand_word_without_splitting(word, state)?;
         if let Some(number) = self.evaluate_arithmetic(&text, state) {
@@ -191,8 +193,8 @@ impl ArithmeticVariables for StateVariables<'_, '_> {
         }
     }
 
-    /// Does nothing: an unknown operand is assumed to be a number, because most shells would exit on an operand that
-    /// assigns variables.
+    /// Leaves the variables unchanged, although the expression has an unknown operand. That operand is assumed to be a
+    /// number, because most shells would exit on an operand that assigns variables.
     fn mark_all_unknown(&mut self) {}
 
     fn set(&mut self, name: &str, value: Option<i64>) {

@@ -5,17 +5,18 @@ use std::sync::Arc;
 use crate::needs::Needs;
 use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 
-/// The content of a file.
+/// The partly known text of a file in a container, with the mounted file that the text came from, if any.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct FileContent {
-    /// The container path of the mounted file, such as a ConfigMap key, that this content begins with unchanged.
+    /// The container path of the mounted file, such as a ConfigMap key, whose unchanged text begins this content;
+    /// `None` if there is no such file.
     pub(crate) origin: Option<Arc<str>>,
     /// The number of bytes at the start of the first segment that come from the mounted file `origin`.
     pub(crate) origin_bytes: usize,
     parts: Vec<FileSegment>,
 }
 
-/// A segment of a file's text.
+/// A run of a file's text that exists either on all execution paths of the script or on only some.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct FileSegment {
     pub(crate) text: PartialText,
@@ -65,12 +66,13 @@ impl FileContent {
         self.parts.iter().map(|part| part.text.size_in_bytes()).sum()
     }
 
-    /// Returns the bytes that an append must copy first, because the last segment is shared with a clone.
+    /// Returns the bytes that an append must copy first because a clone shares the last segment; 0 if no clone does.
     pub(crate) fn bytes_copied_on_append(&self) -> usize {
         self.parts.last().map_or(0, |last| last.text.copy_on_write_bytes())
     }
 
-    /// Appends text to the file.
+    /// Appends `text` to the file. The whole content becomes unknown if `text` continues a line that exists on only
+    /// some execution paths.
     pub(crate) fn append(&mut self, text: &PartialText) {
         if text.is_empty() {
             return;
@@ -85,9 +87,9 @@ impl FileContent {
         }
     }
 
-    /// Applies `change`, which must treat each line independently, to every segment. The line break that starts a later
-    /// segment ends the previous line, so `change` does not receive that line break.
-    pub(crate) fn map_lines(&self, change: impl Fn(&PartialText) -> PartialText) -> Self {
+    /// Returns the content with `edit_lines`, which must treat each line independently, applied to every segment. The
+    /// line break that starts a later segment ends the previous line, so `edit_lines` does not receive that line break.
+    pub(crate) fn map_lines(&self, edit_lines: impl Fn(&PartialText) -> PartialText) -> Self {
         let mut changed = Self::default();
         for (index, part) in self.parts.iter().enumerate() {
             let mut text = PartialText::default();
@@ -95,18 +97,19 @@ impl FileContent {
             match after_line_break {
                 Some(rest) => {
                     text.push_str("\n");
-                    text.push_text(&change(&rest));
+                    text.push_text(&edit_lines(&rest));
                 }
-                None => text = change(&part.text),
+                None => text = edit_lines(&part.text),
             }
             changed.parts.push(FileSegment { text, is_certain: part.is_certain });
         }
         changed
     }
 
-    /// Returns the content with each unknown value assumed to contain no line break, if `is_one_line` returns true for
-    /// the start of the value's line.
-    pub(crate) fn with_unknown_values_as_single_line(&self, is_one_line: impl Fn(&str) -> bool) -> Self {
+    /// Returns a copy of the content in which unknown values are assumed to contain no line break.
+    /// `assumes_no_break_after` receives the known start of a value's line, and returns true if the assumption applies
+    /// there.
+    pub(crate) fn with_unknown_values_as_single_line(&self, assumes_no_break_after: impl Fn(&str) -> bool) -> Self {
         let mut whole = self.clone();
         for part in &mut whole.parts {
             let (mut text, mut start) = (PartialText::default(), "");
@@ -121,7 +124,7 @@ impl FileContent {
                     TextPiece::Unknown(unknown)
                         if unknown.shape == TextShape::Any
                             && start.trim_start().contains(' ')
-                            && is_one_line(start) =>
+                            && assumes_no_break_after(start) =>
                     {
                         text.push_text(&UnknownPiece::new(TextShape::Line, unknown.needs.clone()).into());
                     }
@@ -136,16 +139,16 @@ impl FileContent {
     /// Joins the contents that a file has on two branches. Common lines at the start and end stay, and the lines
     /// between them become uncertain. The result may have extra empty lines, which are harmless. Returns `None` unless
     /// the contents differ by whole lines.
-    pub(crate) fn join_branches_by_line(&self, other: &Self) -> Option<Self> {
-        if self == other {
+    pub(crate) fn join_branches_by_line(&self, other_branch: &Self) -> Option<Self> {
+        if self == other_branch {
             return Some(self.clone());
         }
         let mut joined = Self::default();
-        if self.origin == other.origin && self.origin_bytes == other.origin_bytes {
+        if self.origin == other_branch.origin && self.origin_bytes == other_branch.origin_bytes {
             joined.origin.clone_from(&self.origin);
             joined.origin_bytes = self.origin_bytes;
         }
-        let (mut own_lines, mut other_lines) = (split_into_lines(&self.parts)?, split_into_lines(&other.parts)?);
+        let (mut own_lines, mut other_lines) = (split_into_lines(&self.parts)?, split_into_lines(&other_branch.parts)?);
         if own_lines == other_lines {
             return None;
         }
@@ -154,7 +157,8 @@ impl FileContent {
             prepend_empty_line(&mut own_lines);
             prepend_empty_line(&mut other_lines);
         }
-        // Matching last lines are kept for the common suffix, so that a later append continues a certain line.
+        // A last line that both files share is left out of the common prefix and goes to the common suffix, so that a
+        // later append continues a line that exists on both branches.
         let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_matching_lines).is_some();
         let max_prefix_len = (own_lines.len().min(other_lines.len()).saturating_sub(usize::from(has_same_end))).max(1);
         let start: Vec<FileLine> =

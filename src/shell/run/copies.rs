@@ -20,7 +20,8 @@ impl Interpreter<'_> {
     ) -> ShellState {
         let copy = CopyCommand::parse_arguments(program, call.arguments());
         if copy.is_none() || ['r', 'R', 'a'].into_iter().any(|letter| has_option_letter(call, letter)) {
-            // A later command may read the copy of a folder, so the operands are recorded as read.
+            // A later command may read the copied folder, so the operands count as files whose text a fix must not
+            // change.
             self.record_operands_as_inspected("", call, &state);
         }
         // With unknown options the target is uncertain: the last word may be the written file or a folder.
@@ -94,7 +95,8 @@ impl Interpreter<'_> {
         self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &Needs::thing(reason), state);
     }
 
-    /// Marks both possible destinations as unknown, for a copy whose target may be a file or a folder.
+    /// Handles a copy whose target may be a file or a folder: marks both possible destinations as unknown, and for a
+    /// move also the source.
     fn mark_copy_target_unknown(&mut self, source: &PartialText, copy: &CopyCommand, state: &mut ShellState) {
         state.status = ExitStatus::Unknown;
         let target = resolve_absolute_path(&copy.target, state);
@@ -146,7 +148,8 @@ impl Interpreter<'_> {
         let is_itself = self.world.locate_in_pod(&from) == self.world.locate_in_pod(target);
         let is_writable = state.files.can_write(target, self.world);
         if is_itself && copy.is_move {
-            return ExitStatus::Unknown; // Busybox accepts this silently; other programs fail.
+            // busybox silently accepts a move of a file onto itself; other versions of `mv` fail.
+            return ExitStatus::Unknown;
         }
         if is_itself || is_writable == Some(false) {
             return ExitStatus::Failure;
@@ -162,7 +165,7 @@ impl Interpreter<'_> {
                 self.mark_path_unknown(target, "a copy of a link without its file", state);
                 ExitStatus::Success
             }
-            // The file is open for writing, so later writes go to the moved file.
+            // An enclosing command has the source open for writing, and its later writes would go to the moved file.
             PathEntry::File(_)
                 if copy.is_move && state.streams.is_open_for_writing(&self.world.locate_in_pod(&from)) =>
             {
@@ -198,7 +201,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Copies or moves a file whose path is unknown.
+    /// Simulates a copy or move from an unknown path: the target becomes unknown, and after a move so do all writable
+    /// files.
     fn copy_from_unknown_path(
         &mut self,
         source: &PartialText,
@@ -212,8 +216,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Handles `cp -n` and `cp -u`. Returns true if the target exists or may exist; the target then stays unchanged or
-    /// becomes unknown.
+    /// Returns true if `cp -n` or `cp -u` may skip the copy, because the target exists or may exist. The target becomes
+    /// unknown unless it is a file that `cp -n` certainly keeps.
     fn keep_target_if_present(&mut self, target: &str, copy: &CopyCommand, state: &mut ShellState) -> bool {
         self.record_created_path(target);
         match state.files.look_up_path(target, self.world) {
@@ -268,7 +272,8 @@ impl Interpreter<'_> {
         ShellState { status: ExitStatus::Unknown, ..state }
     }
 
-    /// Simulates `ln -s` by copying the known source file to the link's path; `None` if that cannot be assumed.
+    /// Simulates `ln -s` by copying the known source file to the link's path, and returns the exit status; `None` if
+    /// the link can't be treated as a copy.
     fn simulate_symlink_as_copy(
         &mut self,
         call: &ExpandedCommand,

@@ -18,7 +18,7 @@ pub(super) enum OverwriteMode {
 pub(super) struct CopyCommand {
     pub(super) sources: Vec<PartialText>,
     pub(super) target: PartialText,
-    /// True if the target must be a folder, as with `-t`.
+    /// True if the command names its target with `-t`, or for another reason requires the target to be a folder.
     pub(super) into_folder: bool,
     pub(super) is_move: bool,
     pub(super) overwrite_mode: OverwriteMode,

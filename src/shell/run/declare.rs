@@ -1,4 +1,4 @@
-//! `local`, `export`, `readonly`, `declare` and `typeset`.
+//! Runs the builtins that declare variables: `local`, `export`, `readonly`, `declare` and `typeset`.
 
 use super::field::ExpandedField;
 use super::interpreter::Interpreter;
@@ -89,8 +89,8 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Assigns the value in a command such as `export NAME=value`. dash applies field splitting to the value; bash does
-    /// not.
+    /// Assigns the value in a command such as `export NAME=value`; `None` if the execution path ends. dash applies
+    /// field splitting to the value; bash does not.
     fn assign_declared_variable(&mut self, assignment: &VariableAssignment, state: &mut ShellState) -> Option<()> {
         if self.dialect == Dialect::Posix
             && let AssignedValue::Word(word) = &assignment.value
@@ -108,8 +108,14 @@ impl Interpreter<'_> {
         self.run_assignment(assignment, state)
     }
 
-    fn declare_from_known_word(&mut self, word: &str, attributes: VariableAttributes, state: &mut ShellState) {
-        let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
+    fn declare_from_known_word(
+        &mut self,
+        name_or_assignment: &str,
+        attributes: VariableAttributes,
+        state: &mut ShellState,
+    ) {
+        let (name, value) =
+            name_or_assignment.split_once('=').map_or((name_or_assignment, None), |(name, value)| (name, Some(value)));
         if self.dialect == Dialect::Posix && !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
             self.record_possible_failure_exit(state); // dash exits on an invalid name.
         }
@@ -130,15 +136,15 @@ impl Interpreter<'_> {
         }
         self.export_variable_if(name, attributes.is_exported, state);
         if attributes.is_unexported {
-            self.unexport_variable(word, state);
+            self.unexport_variable(name_or_assignment, state);
         }
         if attributes.is_read_only {
-            self.mark_variable_read_only(word, state);
+            self.mark_variable_read_only(name_or_assignment, state);
         }
     }
 
-    fn declare_from_unknown_word(&mut self, text: &PartialText, state: &mut ShellState) {
-        match text.known_prefix().split_once('=') {
+    fn declare_from_unknown_word(&mut self, argument: &PartialText, state: &mut ShellState) {
+        match argument.known_prefix().split_once('=') {
             Some((name, _)) => state.set_variable(
                 name,
                 VariableValue::Text(PartialText::fully_unknown(Needs::variable(name))),
@@ -190,6 +196,6 @@ fn option_affects_assigned_values(program: &str, option: &str) -> bool {
 }
 
 /// Returns true if field splitting leaves a value as at most one word.
-fn is_unchanged_by_field_splitting(fields: &[ExpandedField], text: &PartialText) -> bool {
-    matches!(fields, [] | [ExpandedField::Single(_)]) || text.overall_shape() <= TextShape::Field
+fn is_unchanged_by_field_splitting(fields: &[ExpandedField], unsplit_text: &PartialText) -> bool {
+    matches!(fields, [] | [ExpandedField::Single(_)]) || unsplit_text.overall_shape() <= TextShape::Field
 }

@@ -10,12 +10,12 @@ pub(crate) enum ExpandedField {
     Single(PartialText),
     /// Words that are either all present or all absent.
     Optional(Arc<[PartialText]>),
-    /// Any number of words, each of which the `Unknown` describes.
+    /// Any number of unknown words. The `UnknownPiece` gives the characters that each word can contain.
     UnknownWords(UnknownPiece),
 }
 
 impl ExpandedField {
-    /// Returns the `Shape`, that is, the class of possible characters, that covers every word of the field.
+    /// Returns the narrowest class of characters that covers every word of the field.
     pub(super) fn widest_word_shape(&self) -> TextShape {
         match self {
             Self::Single(text) => text.overall_shape(),

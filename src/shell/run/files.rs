@@ -17,7 +17,8 @@ pub(crate) struct ContainerFiles {
     permanently_unknown: BTreeSet<String>,
     /// The reason why all writable files stay unknown even after the script overwrites them.
     all_permanently_unknown: Option<Needs>,
-    /// The locations of symbolic links to read-only files. A write through such a link fails.
+    /// The volume-qualified paths of the symbolic links that scripts made to read-only files. A write through such a
+    /// link fails.
     links: BTreeSet<String>,
 }
 
@@ -37,17 +38,17 @@ impl PathChange {
 
 impl ContainerFiles {
     /// Returns the file or folder that is currently at `path`.
-    pub(crate) fn look_up_path(&self, path: &str, world: &dyn ContainerAtStartup) -> PathEntry {
-        match self.changed.get(&world.locate_in_pod(path)) {
+    pub(crate) fn look_up_path(&self, path: &str, container: &dyn ContainerAtStartup) -> PathEntry {
+        match self.changed.get(&container.locate_in_pod(path)) {
             Some(PathChange::Written(content)) => return PathEntry::File(content.clone()),
             Some(PathChange::Removed) => return PathEntry::Missing,
             Some(PathChange::Folder) => return PathEntry::Folder,
             Some(PathChange::Unknown(needs)) => return PathEntry::Unknown(needs.clone()),
             None => {}
         }
-        match (&self.unknown_writes, world.look_up_path(path)) {
+        match (&self.unknown_writes, container.look_up_path(path)) {
             (None, seen) | (Some(_), seen @ PathEntry::Folder) => seen,
-            (Some(needs), _) if world.is_writable(path) != Some(false) => {
+            (Some(needs), _) if container.is_writable(path) != Some(false) => {
                 PathEntry::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
             }
             (Some(_), seen) => seen,
@@ -56,51 +57,57 @@ impl ContainerFiles {
 
     /// Returns the file or folder at `path`, moving out any written content. The caller edits the content and writes it
     /// back.
-    pub(crate) fn take_entry_for_editing(&mut self, path: &str, world: &dyn ContainerAtStartup) -> PathEntry {
-        match self.changed.get_mut(&world.locate_in_pod(path)) {
+    pub(crate) fn take_entry_for_editing(&mut self, path: &str, container: &dyn ContainerAtStartup) -> PathEntry {
+        match self.changed.get_mut(&container.locate_in_pod(path)) {
             Some(PathChange::Written(content)) => PathEntry::File(std::mem::take(content)),
-            _ => self.look_up_path(path, world),
+            _ => self.look_up_path(path, container),
         }
     }
 
-    /// Replaces the content of the file at `path`.
-    pub(crate) fn write_file(&mut self, path: &str, content: FileContent, world: &dyn ContainerAtStartup) {
-        self.record_change(path, PathChange::Written(content), world);
+    /// Replaces the content of the file at `path`. Does nothing if the file is read-only, and makes the content unknown
+    /// if the write may fail or race with another command.
+    pub(crate) fn write_file(&mut self, path: &str, content: FileContent, container: &dyn ContainerAtStartup) {
+        self.record_change(path, PathChange::Written(content), container);
     }
 
     /// Creates a symbolic link at `path` to a read-only file with the given content.
-    pub(crate) fn create_read_only_link(&mut self, path: &str, content: FileContent, world: &dyn ContainerAtStartup) {
-        let is_made = self.can_write(path, world) == Some(true);
-        self.write_file(path, content, world);
+    pub(crate) fn create_read_only_link(
+        &mut self,
+        path: &str,
+        content: FileContent,
+        container: &dyn ContainerAtStartup,
+    ) {
+        let is_made = self.can_write(path, container) == Some(true);
+        self.write_file(path, content, container);
         if is_made {
-            self.links.insert(world.locate_in_pod(path));
+            self.links.insert(container.locate_in_pod(path));
         }
     }
 
     /// Stops treating `path` as a symbolic link, because another file replaces the link.
-    pub(crate) fn remove_link_record(&mut self, path: &str, world: &dyn ContainerAtStartup) {
+    pub(crate) fn remove_link_record(&mut self, path: &str, container: &dyn ContainerAtStartup) {
         if !self.links.is_empty() {
-            self.links.remove(&world.locate_in_pod(path));
+            self.links.remove(&container.locate_in_pod(path));
         }
     }
 
     /// Removes a file, or a folder that a script created. A folder that existed at the container's start may be a
     /// mount, which cannot be removed, so that folder becomes unknown.
-    pub(crate) fn remove_path(&mut self, path: &str, world: &dyn ContainerAtStartup) {
-        self.remove_link_record(path, world);
-        let change = match world.look_up_path(path) {
+    pub(crate) fn remove_path(&mut self, path: &str, container: &dyn ContainerAtStartup) {
+        self.remove_link_record(path, container);
+        let change = match container.look_up_path(path) {
             PathEntry::Folder => PathChange::Unknown(Needs::answer("whether {} can be removed").with(path)),
             _ => PathChange::Removed,
         };
-        self.record_change(path, change, world);
+        self.record_change(path, change, container);
     }
 
-    fn record_change(&mut self, path: &str, change: PathChange, world: &dyn ContainerAtStartup) {
-        let is_writable = self.can_write(path, world);
+    fn record_change(&mut self, path: &str, change: PathChange, container: &dyn ContainerAtStartup) {
+        let is_writable = self.can_write(path, container);
         if is_writable == Some(false) {
             return;
         }
-        let location = world.locate_in_pod(path);
+        let location = container.locate_in_pod(path);
         let unknown_reason: Option<Needs> = if self.permanently_unknown.contains(&location) {
             Some(Needs::thing("a command that runs at the same time"))
         } else if is_writable.is_none() {
@@ -112,9 +119,9 @@ impl ContainerFiles {
     }
 
     /// Marks a file as unknown from now on, even if the script overwrites it.
-    pub(crate) fn mark_permanently_unknown(&mut self, path: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
-        self.mark_file_unknown(path, needs, world);
-        self.permanently_unknown.insert(world.locate_in_pod(path));
+    pub(crate) fn mark_permanently_unknown(&mut self, path: &str, needs: &Needs, container: &dyn ContainerAtStartup) {
+        self.mark_file_unknown(path, needs, container);
+        self.permanently_unknown.insert(container.locate_in_pod(path));
     }
 
     /// Marks all writable files as unknown from now on, even if the script overwrites them.
@@ -124,47 +131,49 @@ impl ContainerFiles {
     }
 
     /// Creates a folder at `path`, if the path is writable and no script has put anything there.
-    pub(crate) fn make_folder(&mut self, path: &str, world: &dyn ContainerAtStartup) {
-        let location = world.locate_in_pod(path);
+    pub(crate) fn make_folder(&mut self, path: &str, container: &dyn ContainerAtStartup) {
+        let location = container.locate_in_pod(path);
         let is_free = matches!(self.changed.get(&location), None | Some(PathChange::Removed));
-        if is_free && world.is_writable(path) == Some(true) {
+        if is_free && container.is_writable(path) == Some(true) {
             self.changed.insert(location, PathChange::Folder);
         }
     }
 
     /// Returns `Some(true)` if `path` is writable and its parent folder exists; `None` if that is unknown.
-    pub(crate) fn can_write(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
-        if !self.links.is_empty() && self.links.contains(&world.locate_in_pod(path)) {
+    pub(crate) fn can_write(&self, path: &str, container: &dyn ContainerAtStartup) -> Option<bool> {
+        if !self.links.is_empty() && self.links.contains(&container.locate_in_pod(path)) {
             return Some(false);
         }
-        match self.parent_folder_exists(path, world) {
-            Some(true) => world.is_writable(path),
+        match self.parent_folder_exists(path, container) {
+            Some(true) => container.is_writable(path),
             other => other,
         }
     }
 
     /// Returns `Some(true)` if the parent folder of `path` exists; `None` if that is unknown.
-    pub(crate) fn parent_folder_exists(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
+    pub(crate) fn parent_folder_exists(&self, path: &str, container: &dyn ContainerAtStartup) -> Option<bool> {
         let folder = path.rsplit_once('/').map_or("/", |(folder, _)| folder);
-        if folder.is_empty() { Some(true) } else { self.is_folder(folder, world) }
+        if folder.is_empty() { Some(true) } else { self.is_folder(folder, container) }
     }
 
     /// Returns `Some(true)` if `path` is a folder. An unknown path is assumed to be a folder, because a server could
     /// not otherwise read the files that a script writes there.
-    pub(crate) fn is_folder(&self, path: &str, world: &dyn ContainerAtStartup) -> Option<bool> {
-        match self.look_up_path(path, world) {
+    pub(crate) fn is_folder(&self, path: &str, container: &dyn ContainerAtStartup) -> Option<bool> {
+        match self.look_up_path(path, container) {
             PathEntry::Missing | PathEntry::File(_) => Some(false),
             // The path was missing at the container's start, but a command may have created it since.
-            PathEntry::Unknown(_) if matches!(world.look_up_path(path), PathEntry::Missing) => None,
+            PathEntry::Unknown(_) if matches!(container.look_up_path(path), PathEntry::Missing) => None,
             PathEntry::Folder | PathEntry::Unknown(_) => Some(true),
         }
     }
 
     /// Marks a writable file as unknown. A folder stays a folder.
-    pub(crate) fn mark_file_unknown(&mut self, path: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
-        self.remove_link_record(path, world);
-        if world.is_writable(path) != Some(false) && !matches!(self.look_up_path(path, world), PathEntry::Folder) {
-            self.changed.insert(world.locate_in_pod(path), PathChange::Unknown(needs.clone()));
+    pub(crate) fn mark_file_unknown(&mut self, path: &str, needs: &Needs, container: &dyn ContainerAtStartup) {
+        self.remove_link_record(path, container);
+        if container.is_writable(path) != Some(false)
+            && !matches!(self.look_up_path(path, container), PathEntry::Folder)
+        {
+            self.changed.insert(container.locate_in_pod(path), PathChange::Unknown(needs.clone()));
         }
     }
 
@@ -176,9 +185,15 @@ impl ContainerFiles {
     }
 
     /// Marks all files under `folder` as unknown.
-    pub(crate) fn mark_folder_contents_unknown(&mut self, folder: &str, needs: &Needs, world: &dyn ContainerAtStartup) {
-        // The folder's initial files are not listed, so every writable file without a change elsewhere becomes unknown.
-        let below = format!("{}/", world.locate_in_pod(folder).trim_end_matches('/'));
+    pub(crate) fn mark_folder_contents_unknown(
+        &mut self,
+        folder: &str,
+        needs: &Needs,
+        container: &dyn ContainerAtStartup,
+    ) {
+        // The files that the folder had at the container's start can't be listed, so every writable file becomes
+        // unknown, except those outside the folder that a script has changed.
+        let below = format!("{}/", container.locate_in_pod(folder).trim_end_matches('/'));
         self.changed.retain(|location, _| !location.starts_with(&below));
         self.unknown_writes = Some(needs.clone());
     }
@@ -196,36 +211,40 @@ impl ContainerFiles {
     }
 
     /// Joins these files with the files of another execution path, keeping only what is true on both paths.
-    pub(crate) fn join_with_other_branch(&mut self, other: &Self, world: &dyn ContainerAtStartup) {
+    pub(crate) fn join_with_other_branch(&mut self, other_branch: &Self, container: &dyn ContainerAtStartup) {
         let mut joined = Vec::new();
-        for path in list_differing_keys(&self.changed, &other.changed) {
-            let change = match (self.find_change_at_location(path, world), other.find_change_at_location(path, world)) {
-                (Some(first), Some(second)) => join_branch_changes(path, &first, &second, world),
+        for path in list_differing_keys(&self.changed, &other_branch.changed) {
+            let change = match (
+                self.find_change_at_location(path, container),
+                other_branch.find_change_at_location(path, container),
+            ) {
+                (Some(first), Some(second)) => join_branch_changes(path, &first, &second, container),
                 _ => make_branch_dependent_change(path),
             };
             joined.push((path.clone(), change));
         }
         self.changed.extend(joined);
         // A path that is a read-only link on only one branch is writable on the other, so it becomes unknown.
-        for location in self.links.symmetric_difference(&other.links) {
+        for location in self.links.symmetric_difference(&other_branch.links) {
             self.changed.insert(location.clone(), make_branch_dependent_change(location));
         }
-        self.links.retain(|location| other.links.contains(location));
-        self.unknown_writes = self.unknown_writes.take().or_else(|| other.unknown_writes.clone());
-        self.permanently_unknown.extend(other.permanently_unknown.iter().cloned());
+        self.links.retain(|location| other_branch.links.contains(location));
+        self.unknown_writes = self.unknown_writes.take().or_else(|| other_branch.unknown_writes.clone());
+        self.permanently_unknown.extend(other_branch.permanently_unknown.iter().cloned());
         self.all_permanently_unknown =
-            self.all_permanently_unknown.take().or_else(|| other.all_permanently_unknown.clone());
+            self.all_permanently_unknown.take().or_else(|| other_branch.all_permanently_unknown.clone());
     }
 
-    /// Returns the current state of a location as a `PathChange`; `None` if the state is unknown.
-    fn find_change_at_location(&self, location: &str, world: &dyn ContainerAtStartup) -> Option<PathChange> {
+    /// Returns the file, folder or absence that is now at a volume-qualified path, as the change that would produce it;
+    /// `None` if no script changed the path and its entry is unknown.
+    fn find_change_at_location(&self, location: &str, container: &dyn ContainerAtStartup) -> Option<PathChange> {
         if let Some(change) = self.changed.get(location) {
             return Some(change.clone());
         }
         if self.unknown_writes.is_some() {
             return None;
         }
-        match world.look_up_pod_location(location) {
+        match container.look_up_pod_location(location) {
             PathEntry::File(content) => Some(PathChange::Written(content)),
             PathEntry::Missing => Some(PathChange::Removed),
             PathEntry::Folder => Some(PathChange::Folder),
@@ -233,15 +252,15 @@ impl ContainerFiles {
         }
     }
 
-    /// Returns the locations of the files in volumes to which a script wrote content.
+    /// Returns the `VOLUME:PATH` of each file in a volume to which a script wrote content.
     pub(crate) fn list_written_volume_files(&self) -> impl Iterator<Item = &str> {
         let in_volumes = self.changed.iter().filter(|(location, _)| !location.starts_with('/'));
         in_volumes.filter(|(_, change)| matches!(change, PathChange::Written(_))).map(|(location, _)| location.as_str())
     }
 
     /// Returns true if no script has written `path`, removed it or made it unknown.
-    pub(crate) fn is_path_unchanged_by_scripts(&self, path: &str, world: &dyn ContainerAtStartup) -> bool {
-        !self.changed.contains_key(&world.locate_in_pod(path))
+    pub(crate) fn is_path_unchanged_by_scripts(&self, path: &str, container: &dyn ContainerAtStartup) -> bool {
+        !self.changed.contains_key(&container.locate_in_pod(path))
     }
 
     /// Copies from `earlier_files` the changes in the volumes that the container does not mount and so could not
@@ -255,12 +274,13 @@ impl ContainerFiles {
     }
 
     /// Records that no file or folder exists at `path`.
-    pub(crate) fn mark_path_missing(&mut self, path: &str, world: &dyn ContainerAtStartup) {
-        self.changed.insert(world.locate_in_pod(path), PathChange::Removed);
+    pub(crate) fn mark_path_missing(&mut self, path: &str, container: &dyn ContainerAtStartup) {
+        self.changed.insert(container.locate_in_pod(path), PathChange::Removed);
     }
 
-    /// Discards all changes except those in volumes, which later containers can see. The location of a file in a volume
-    /// does not start with `/`. The other files in volumes are unknown to later containers anyway.
+    /// Discards all changes except those in volumes, which later containers of the Pod can see. Links become unknown.
+    /// The marks that make all writable files unknown are dropped, because later containers treat the unchanged files
+    /// of a volume as unknown anyway.
     pub(crate) fn retain_only_volume_files(&mut self) {
         for link in std::mem::take(&mut self.links) {
             self.changed.insert(link, PathChange::Unknown(Needs::answer("what a link leads to in another container")));
@@ -282,38 +302,38 @@ fn make_branch_dependent_change(location: &str) -> PathChange {
 }
 
 fn join_branch_changes(
-    path: &str,
+    pod_location: &str,
     first: &PathChange,
     second: &PathChange,
-    world: &dyn ContainerAtStartup,
+    container: &dyn ContainerAtStartup,
 ) -> PathChange {
     match (first, second) {
         _ if first == second => first.clone(),
         (PathChange::Written(first), PathChange::Written(second))
-            if !world.budget_meter().keep(first.size_in_bytes() + second.size_in_bytes()) =>
+            if !container.budget_meter().keep(first.size_in_bytes() + second.size_in_bytes()) =>
         {
-            make_branch_dependent_change(path)
+            make_branch_dependent_change(pod_location)
         }
-        (PathChange::Written(first), PathChange::Written(second)) => join_branch_contents(first, second, world)
-            .map_or_else(|| make_branch_dependent_change(path), PathChange::Written),
+        (PathChange::Written(first), PathChange::Written(second)) => join_branch_contents(first, second, container)
+            .map_or_else(|| make_branch_dependent_change(pod_location), PathChange::Written),
         (PathChange::Unknown(needs), _) | (_, PathChange::Unknown(needs)) => PathChange::Unknown(needs.clone()),
-        _ => make_branch_dependent_change(path),
+        _ => make_branch_dependent_change(pod_location),
     }
 }
 
-/// Joins a file's contents from two branches line by line. If that fails, retries with the assumption that an unknown
-/// password or address contains no line break.
+/// Merges a file's contents from two branches line by line, if necessary assuming that an unknown password or address
+/// contains no line break. Returns `None` if the contents don't differ by whole lines or the budget is exhausted.
 fn join_branch_contents(
     first: &FileContent,
     second: &FileContent,
-    world: &dyn ContainerAtStartup,
+    container: &dyn ContainerAtStartup,
 ) -> Option<FileContent> {
     if let Some(joined) = first.join_branches_by_line(second) {
         return Some(joined);
     }
-    world.budget_meter().lend(first.size_in_bytes() + second.size_in_bytes()).then_some(())?;
+    container.budget_meter().lend(first.size_in_bytes() + second.size_in_bytes()).then_some(())?;
     let [first, second] = [first, second].map(|content| {
-        content.with_unknown_values_as_single_line(|start| world.assumes_value_has_no_line_break(start))
+        content.with_unknown_values_as_single_line(|start| container.assumes_value_has_no_line_break(start))
     });
     first.join_branches_by_line(&second)
 }

@@ -29,8 +29,8 @@ pub(crate) struct Interpreter<'w> {
     pub(super) dialect: Dialect,
     pub(super) outcome: ScriptOutcome,
     pub(super) frames: Vec<JumpTarget>,
-    /// The number of outermost frames that are the container's main process: shells that replaced each other with
-    /// `exec`. If one of those shells fails, the container fails.
+    /// The number of outermost entries of `frames` that belong to the container's main process: shells that replaced
+    /// each other with `exec`. If one of those shells fails, the container fails.
     pub(super) main_process_frames: usize,
     /// The current and the maximum number of separate execution paths.
     pub(super) path_limit: ExecutionPathLimit,
@@ -44,7 +44,7 @@ pub(crate) struct Interpreter<'w> {
     pub(super) has_read_shared_input: bool,
     /// The files that commands read and wrote, recorded to detect races between concurrent commands.
     pub(super) touched: TouchedFiles,
-    /// The number of calls of `sleep` so far.
+    /// The number of times that the script has called `sleep` so far, by which retry loops are recognised.
     pub(super) sleep_count: usize,
     depth: usize,
     /// The number of function definitions so far. A function's body stays in memory after its script has ended.
@@ -54,11 +54,11 @@ pub(crate) struct Interpreter<'w> {
 /// A construct that `return`, `break`, `continue` or `exit` jumps out of, with the joined state of those jumps.
 #[derive(Debug)]
 pub(super) enum JumpTarget {
-    /// A function or a sourced script, which `return` leaves.
+    /// A function or a sourced script, with the joined state of its `return` commands; `None` if none has run.
     Function(Option<ShellState>),
-    /// A loop, which is the target of `break` and `continue`.
+    /// A loop, with the joined states of its `break` and of its `continue` commands; `None` if none has run.
     Loop { broken: Option<ShellState>, continued: Option<ShellState> },
-    /// A subshell, which `exit` leaves.
+    /// A subshell, with the joined state of its `exit` commands; `None` if none has run.
     Subshell(Option<ShellState>),
 }
 
@@ -67,28 +67,28 @@ pub(super) enum JumpTarget {
 pub(crate) struct TouchedFiles {
     pub(super) read: BTreeSet<String>,
     pub(crate) written: BTreeSet<String>,
-    /// True if a command may have written to arbitrary files.
+    /// True if a command may have written files whose paths are unknown, so that any file may have changed.
     pub(crate) may_write_any: bool,
 }
 
 impl<'w> Interpreter<'w> {
-    pub(crate) fn new(world: &'w dyn ContainerAtStartup) -> Self {
-        Self::with_path_limit(world, ExecutionPathLimit::JOINED)
+    pub(crate) fn new(container: &'w dyn ContainerAtStartup) -> Self {
+        Self::with_path_limit(container, ExecutionPathLimit::JOINED)
     }
 
     /// Creates an interpreter that follows the branches of a script as separate execution paths, up to a limit.
-    pub(crate) fn with_separate_execution_paths(world: &'w dyn ContainerAtStartup) -> Self {
-        Self::with_path_limit(world, ExecutionPathLimit::SEPARATE)
+    pub(crate) fn with_separate_execution_paths(container: &'w dyn ContainerAtStartup) -> Self {
+        Self::with_path_limit(container, ExecutionPathLimit::SEPARATE)
     }
 
-    fn with_path_limit(world: &'w dyn ContainerAtStartup, paths: ExecutionPathLimit) -> Self {
+    fn with_path_limit(container: &'w dyn ContainerAtStartup, path_limit: ExecutionPathLimit) -> Self {
         Self {
-            world,
+            world: container,
             dialect: Dialect::Posix,
             outcome: ScriptOutcome::default(),
             frames: Vec::new(),
             main_process_frames: 1,
-            path_limit: paths,
+            path_limit,
             condition_depth: 0,
             is_errexit_uncertain: false,
             background_depth: 0,
@@ -108,7 +108,8 @@ impl<'w> Interpreter<'w> {
         })
     }
 
-    /// Runs a `postStart` hook, which is concurrent with the container, and returns the files that the hook touches.
+    /// Runs a `postStart` hook, which is concurrent with the container, and returns the files that the hook reads and
+    /// writes.
     pub(crate) fn run_post_start_hook(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
         let touched = self.run_alongside_server(call, state);
         if touched.may_write_any || !self.outcome.unfollowed.is_empty() || !self.outcome.unknown_programs.is_empty() {
@@ -117,7 +118,7 @@ impl<'w> Interpreter<'w> {
         touched
     }
 
-    /// Runs a command concurrently with a server, and returns the files that the command touches.
+    /// Runs a command concurrently with a server, and returns the files that the command reads and writes.
     pub(crate) fn run_alongside_server(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
         self.background_depth += 1;
         self.run_container_command(ExpandedCommand { is_exec: false, ..call }, state);
@@ -134,7 +135,8 @@ impl<'w> Interpreter<'w> {
         self.outcome
     }
 
-    /// Parses `script` and passes the syntax tree to `run`. The tree's memory is charged to the budget.
+    /// Parses `script`, passes the syntax tree to `run` and returns its result; `None` also if the budget does not
+    /// cover the parsing and the tree's memory.
     pub(super) fn parse_script_and_run<T>(
         &mut self,
         script: &str,
@@ -153,7 +155,8 @@ impl<'w> Interpreter<'w> {
         end
     }
 
-    /// Calls `run` one nesting level deeper. At the depth limit, records the reason and ends the execution path.
+    /// Calls `run` one nesting level deeper. At the depth limit, records that the script can't be simulated, and
+    /// returns `None`.
     pub(super) fn run_within_depth_limit<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
             self.outcome.record_unfollowed_code(
@@ -169,8 +172,8 @@ impl<'w> Interpreter<'w> {
         result
     }
 
-    /// Calls `run` in a subshell and returns the subshell's final state. Only the files, the output and a started
-    /// server outlive a subshell.
+    /// Calls `run` in a subshell, and returns the subshell's state at its end or at an `exit`; `None` if it reaches
+    /// neither. Only the files, the output and a started server outlive a subshell.
     pub(super) fn run_subshell(
         &mut self,
         state: ShellState,
@@ -184,8 +187,8 @@ impl<'w> Interpreter<'w> {
         }
     }
 
-    /// Calls `run` in another process. If the process replaces the shell through `exec`, its failure is the shell's
-    /// failure.
+    /// Calls `run` as another process, and returns that process's final state. With `is_exec` the process replaces the
+    /// shell, so that its failure is the shell's failure.
     pub(super) fn run_in_new_process(
         &mut self,
         is_exec: bool,
@@ -314,7 +317,8 @@ impl<'w> Interpreter<'w> {
     pub(super) fn exit_current_shell(&mut self, state: ShellState) -> Option<ShellState> {
         let index = self.frames.iter().rposition(|frame| matches!(frame, JumpTarget::Subshell(_)));
         if index.is_some_and(|index| index < self.main_process_frames) && state.status == ExitStatus::Failure {
-            // The state is discarded, because a container's files matter only if the container succeeds.
+            // The main process fails, so its state is discarded: a container's files matter only if the container
+            // succeeds.
             return None;
         }
         if let Some(index) = index

@@ -1,4 +1,4 @@
-//! `return`, `break` and `continue`.
+//! Runs the builtins `return`, `break` and `continue`.
 
 use super::interpreter::{Interpreter, JumpTarget};
 use super::state::{ExitStatus, ShellState};
@@ -29,7 +29,8 @@ impl Interpreter<'_> {
         self.exit_current_shell(state)
     }
 
-    /// Runs `break` or `continue` for the enclosing loop number `levels`; 1 is the innermost loop.
+    /// Runs `break N` or `continue N`, where N is `levels` and 1 is the innermost loop. Returns the state only outside
+    /// a loop, where the command has no effect.
     pub(super) fn jump_out_of_loop(
         &mut self,
         levels: usize,

@@ -1,4 +1,4 @@
-//! Lists of commands: `a; b && c`.
+//! Runs lists of shell commands, such as `a; b && c`.
 
 use super::interpreter::{Interpreter, JumpTarget};
 use super::start::AfterServerStart;
@@ -38,8 +38,8 @@ impl Interpreter<'_> {
         vec![state]
     }
 
-    /// Records that the script continues when the servers from `first_start_index` onwards exit, so that it may start
-    /// another server.
+    /// Records, for the server starts from index `first_start_index` onwards, that the script continues after the
+    /// server exits and so may start another server.
     fn mark_script_outlives_started_servers(&mut self, first_start_index: usize) {
         for start in self.outcome.starts.iter_mut().skip(first_start_index) {
             if start.after == AfterServerStart::ExitsWithServer {
@@ -87,7 +87,8 @@ impl Interpreter<'_> {
         states
     }
 
-    /// Runs one pipeline of an `&&` or `||` list. `set -e` applies only to the last pipeline of the list.
+    /// Runs one pipeline of an `&&` or `||` list; `None` if the execution path ends. `set -e` applies only to the last
+    /// pipeline of the list.
     fn run_pipeline_in_and_or_list(
         &mut self,
         pipeline: &Pipeline,
@@ -102,7 +103,8 @@ impl Interpreter<'_> {
         if pipeline.is_negated {
             end.status = end.status.negated();
         }
-        // `set -e` was already applied inside a compound command, or did not apply, as in `if a; then b && c; fi`.
+        // `set -e` ignores a failed condition. It also ignores the status of a compound command, such as `if a; then b
+        // && c; fi`, because it was already applied to the commands inside.
         if is_condition || pipeline.is_single_compound_command() {
             Some(end)
         } else {
@@ -117,7 +119,8 @@ impl Interpreter<'_> {
         self.run_within_depth_limit(|runner| runner.run_piped_commands(&pipeline.commands, state))
     }
 
-    /// Exits the shell if the last command failed and `set -e` is on.
+    /// Exits the shell and returns `None` if the last command certainly failed under `set -e`. Otherwise returns the
+    /// state in which the script continues.
     pub(super) fn exit_if_errexit_applies(&mut self, state: ShellState) -> Option<ShellState> {
         let errexit = state.options.errexit.filter(|errexit| !errexit || !self.is_errexit_uncertain);
         match state.status {
@@ -137,8 +140,8 @@ impl Interpreter<'_> {
         self.frames.iter().filter(|frame| matches!(frame, JumpTarget::Subshell(_))).count() > self.main_process_frames
     }
 
-    /// Records that the shell may exit with a failure at this point. Has no effect if that exit would end the
-    /// container.
+    /// Records that a child shell may exit with a failure at this point, after which its parent continues. Does nothing
+    /// in the container's main process, whose failure would end the container.
     pub(super) fn record_possible_failure_exit(&mut self, state: &ShellState) {
         if self.is_in_child_shell() {
             let failed = ShellState { status: ExitStatus::Failure, ..self.fork_state(state) };

@@ -1,4 +1,5 @@
-//! Loops. Known iterations run one by one; an unknown number of iterations runs until the state stops changing.
+//! Runs shell loops. Known iterations run one by one; a loop with an unknown number of iterations runs until the state
+//! stops changing.
 
 use super::field::ExpandedField;
 use super::interpreter::{Interpreter, JumpTarget};
@@ -10,7 +11,8 @@ use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 
 /// The maximum number of loop iterations that are run one by one.
 const MAX_ITERATIONS: usize = 256;
-/// The number of joined iterations after which a state that still changes is marked as unknown.
+/// The number of times that a loop with an unknown number of iterations is rerun in search of a stable state, before
+/// the whole state is marked as unknown.
 const MAX_JOINS: usize = 3;
 
 const UNKNOWN_ITERATIONS: Needs = Needs::thing("a loop whose rounds are not known");
@@ -92,19 +94,19 @@ impl Interpreter<'_> {
     fn run_for_loop_over_unknown_values(
         &mut self,
         variable_name: &str,
-        value: &PartialText,
+        unknown_value: &PartialText,
         body: &CommandList,
         state: ShellState,
         break_state: &mut Option<ShellState>,
     ) -> Option<ShellState> {
         self.iterate_until_state_is_stable(state, break_state, |runner, mut state, break_state| {
-            state.set_variable(variable_name, VariableValue::Text(value.clone()), runner.world);
+            state.set_variable(variable_name, VariableValue::Text(unknown_value.clone()), runner.world);
             runner.run_loop_iteration(body, state, break_state)
         })
     }
 
-    /// Runs the loop body once and returns the state in which the next iteration begins. The states at a `break` are
-    /// joined into `break_state`.
+    /// Runs the loop body once, and returns the state in which the next iteration begins; `None` if no execution path
+    /// gets there. The states at a `break` are joined into `break_state`.
     fn run_loop_iteration(
         &mut self,
         body: &CommandList,
@@ -179,18 +181,24 @@ impl Interpreter<'_> {
         condition: &CommandList,
         body: &CommandList,
         continue_status: ExitStatus,
-        tested: ShellState,
+        state_after_condition: ShellState,
         mut break_state: Option<ShellState>,
     ) -> Option<ShellState> {
-        let end = self.iterate_until_state_is_stable(tested, &mut break_state, |runner, state, break_state| {
-            let next = runner.run_loop_iteration(body, state, break_state)?;
-            let tested = runner.run_list_as_condition(condition, next)?;
-            if tested.status == ExitStatus::Unknown || tested.status == continue_status {
-                return Some(tested);
-            }
-            *break_state = runner.join_states(break_state.take(), Some(tested));
-            None
-        });
+        let end = self.iterate_until_state_is_stable(
+            state_after_condition,
+            &mut break_state,
+            |runner, state, break_state| {
+                let next = runner.run_loop_iteration(body, state, break_state)?;
+                let state_after_condition = runner.run_list_as_condition(condition, next)?;
+                if state_after_condition.status == ExitStatus::Unknown
+                    || state_after_condition.status == continue_status
+                {
+                    return Some(state_after_condition);
+                }
+                *break_state = runner.join_states(break_state.take(), Some(state_after_condition));
+                None
+            },
+        );
         let end = end.map(|end| ShellState { status: ExitStatus::Unknown, ..end });
         self.join_states(end, break_state)
     }

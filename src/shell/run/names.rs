@@ -69,8 +69,8 @@ pub(super) fn is_harmless_program(name: &str) -> bool {
     HARMLESS_PROGRAMS.contains(&name)
 }
 
-/// Returns `Some(false)` if an unknown path has a typical file extension such as `.conf`, and `None` otherwise. A
-/// server could not read such a path if it were a folder.
+/// Guesses if `path` is a folder: `Some(false)` if it has a typical file extension such as `.conf`, and otherwise
+/// `None`, for unknown. A server could not read such a path if it were a folder.
 pub(super) fn guess_is_folder_from_extension(path: &str) -> Option<bool> {
     let name = base_name(path);
     let (stem, extension) = name.rsplit_once('.')?;
@@ -78,7 +78,8 @@ pub(super) fn guess_is_folder_from_extension(path: &str) -> Option<bool> {
     (is_file && !stem.is_empty()).then_some(false)
 }
 
-/// Returns the `Shape` of the output of a command that prints exactly one line; `None` if the command may print more.
+/// Returns the characters that the output can contain, for a command that prints exactly one line, such as `hostname`;
+/// `None` if the command may print more.
 pub(super) fn shape_of_single_line_output(program: &str, arguments: &[PartialText]) -> Option<TextShape> {
     let option = match arguments {
         [] => "",
@@ -89,7 +90,8 @@ pub(super) fn shape_of_single_line_output(program: &str, arguments: &[PartialTex
         ("hostname", "" | "-s") | ("nproc", "" | "--all") | ("whoami", "") | ("uname", "" | "-s" | "-m" | "-n") => {
             Some(TextShape::Word)
         }
-        // The kubelet writes the name and the address of a Pod into its /etc/hosts.
+        // These options of `hostname` print one name or address, because the kubelet writes the Pod's name and address
+        // into its /etc/hosts.
         ("hostname", "-f" | "--fqdn" | "-i") => Some(TextShape::Word),
         ("uname", "-r") => Some(TextShape::Field),
         ("md5sum" | "sha1sum" | "sha256sum", "") | ("hostname", "-I") | ("uname", "-a") => Some(TextShape::Line),

@@ -1,4 +1,4 @@
-//! Parameter expansion: `$NAME` and `${…}`.
+//! Expands shell parameters: `$NAME` and `${…}`.
 
 use super::arrays::{self, ArrayElement};
 use super::interpreter::Interpreter;
@@ -21,7 +21,8 @@ impl Parameter {
 /// The value of a parameter before the operation in `${…}` is applied.
 enum ParameterValue {
     Scalar(Option<PartialText>),
-    /// A list of values, each of which is one word when quoted. `rest` describes unknown values that may follow.
+    /// The values of `$@`, `$*` or a whole array, each of which is one word when quoted. `rest` describes unknown
+    /// values that may follow; `None` if none follow.
     List {
         list: Vec<PartialText>,
         rest: Option<UnknownPiece>,
@@ -110,7 +111,8 @@ impl Interpreter<'_> {
             (VariableValue::Unset, _) => ParameterValue::Scalar(None),
             (VariableValue::Text(text), None) => ParameterValue::Scalar(Some(text)),
             (VariableValue::Text(text), Some(ArrayIndex::Each | ArrayIndex::Joined)) => match text.as_known_str() {
-                // Only a known value is certainly one element: a variable that the script did not set may be unset.
+                // A variable with unknown text may be unset and so have no element. Only a known text is certainly one
+                // element.
                 Some(_) => ParameterValue::List { list: vec![text], rest: None },
                 None => ParameterValue::List {
                     list: Vec::new(),
@@ -162,14 +164,15 @@ impl Interpreter<'_> {
         Some(usize::try_from(number).ok())
     }
 
-    /// Expands `"${LIST[@]}"` for an array in which some elements are optional.
+    /// Expands `"${LIST[@]}"` into `fragments`, for an array in which some elements exist on only one branch of the
+    /// script.
     fn expand_optional_elements(
         parameter: &Parameter,
         elements: Vec<ArrayElement>,
-        is_joined: bool,
+        is_joined_or_unquoted: bool,
         fragments: &mut Vec<WordFragment>,
     ) {
-        if is_joined || parameter.operation != ParameterOperation::Value {
+        if is_joined_or_unquoted || parameter.operation != ParameterOperation::Value {
             fragments.push(WordFragment::UnknownWords(UnknownPiece::new(
                 TextShape::Any,
                 Needs::thing("the elements of {}").with(&parameter.name),
@@ -242,7 +245,7 @@ impl Interpreter<'_> {
             fragments.push(make_expansion_fragment(text, is_quoted));
         }
         if let Some(rest) = rest {
-            // The unknown values that follow are separate words.
+            // The unknown values after the known ones start a new word.
             fragments.extend(has_words.then_some(WordFragment::WordBoundary));
             fragments.push(WordFragment::UnknownWords(rest));
         }
@@ -296,7 +299,8 @@ impl Interpreter<'_> {
         Some(Some(whole.into_iter().skip(start).take(count).collect()))
     }
 
-    /// Expands `word` to a glob pattern, and charges the budget for matching the pattern anywhere in `subject`.
+    /// Expands `word` to a glob pattern, and charges the budget for matching the pattern anywhere in `subject`; `None`
+    /// if the execution path ends or the budget is exhausted.
     pub(super) fn expand_pattern_and_charge_budget(
         &mut self,
         subject: &PartialText,
@@ -309,12 +313,13 @@ impl Interpreter<'_> {
         is_within_budget.then_some(pattern)
     }
 
-    /// Expands `word` to a glob pattern.
+    /// Expands `word` to a glob pattern; `None` if the execution path ends.
     pub(super) fn expand_to_pattern(&mut self, word: &ShellWord, state: &mut ShellState) -> Option<Pattern> {
         Some(Pattern::new(&self.expand_to_pattern_fragments(word, state)?, self.dialect))
     }
 
-    /// Expands `word` to the fragments of a glob pattern, without field splitting or pathname expansion.
+    /// Expands `word` to the parts of a glob pattern, without field splitting or pathname expansion; `None` if the
+    /// execution path ends.
     pub(super) fn expand_to_pattern_fragments(
         &mut self,
         word: &ShellWord,
@@ -343,12 +348,12 @@ impl Interpreter<'_> {
 
 /// Returns true if neither the script nor the container sets a variable. If the expansion has no default, the script
 /// may rely on a value from outside the manifest, so the variable counts as unset only by an assumption.
-fn is_variable_unset(parameter: &Parameter, state: &ShellState, world: &dyn ContainerAtStartup) -> bool {
+fn is_variable_unset(parameter: &Parameter, state: &ShellState, container: &dyn ContainerAtStartup) -> bool {
     let name = parameter.name.as_str();
     let is_inherited = !state.variables.contains_key(name) && state.unknown_variables_reason.is_none();
     is_inherited
-        && ((handles_unset_variable(&parameter.operation) && world.is_variable_certainly_unset(name))
-            || world.assumes_variable_is_unset(name))
+        && ((handles_unset_variable(&parameter.operation) && container.is_variable_certainly_unset(name))
+            || container.assumes_variable_is_unset(name))
 }
 
 /// Returns true if the operation in `${…}` defines the result for an unset variable, like `:-`, `:=` and `:+`.
@@ -415,8 +420,8 @@ pub(super) fn counts_as_set(value: Option<&PartialText>, must_be_non_empty: bool
     text.is_certainly_non_empty().then_some(true)
 }
 
-/// Returns an array element; `None` if it is unset. The value is unknown if `index` is `None` or an optional element
-/// precedes the index.
+/// Returns the array element at `index`; `None` if the element is unset. The text is unknown if the index is unknown
+/// (`None`), or if an earlier element exists on only one branch of the script.
 pub(super) fn read_array_element(
     array: &[ArrayElement],
     index: Option<usize>,

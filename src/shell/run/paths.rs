@@ -9,11 +9,12 @@ use crate::shell::text::PartialText;
 /// The absolute path that a word refers to, or the reason why the path is unknown.
 pub(super) enum ResolvedPath {
     Known(String),
-    /// The word may refer to any file.
+    /// The path is unknown without this missing input, so the word may refer to any file.
     Unknown(Needs),
 }
 
-/// The maximum length of a working directory against which paths are resolved. Each relative path copies the directory.
+/// The maximum length of a working directory against which relative paths are resolved; under a longer directory they
+/// are unknown. The limit exists because each relative path copies the directory.
 const MAX_DIRECTORY_BYTES: usize = 1024;
 
 /// Resolves a word to an absolute path, using the shell's working directory.

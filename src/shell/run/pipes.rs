@@ -38,12 +38,14 @@ impl Interpreter<'_> {
         state
     }
 
-    /// Charges the budget for recording `path`: once, and once more for each server that has been started.
+    /// Charges the budget for the memory that stores `path`: once for the interpreter, and once more for the files of
+    /// each started server.
     pub(super) fn charge_budget_for_recording_path(&self, path: &str) {
         self.world.budget_meter().keep((MAP_ENTRY_BYTES + path.len()) * (1 + self.outcome.starts.len()));
     }
 
-    /// Records a write to `path`. The file becomes unknown to the servers that run in the background.
+    /// Records a write to `path`, so that races with concurrent commands are detected. The file becomes unknown to the
+    /// servers that run in the background.
     pub(super) fn record_file_write(&mut self, path: &str) {
         self.charge_budget_for_recording_path(path);
         self.touched.written.insert(path.to_owned());

@@ -96,8 +96,8 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Looks for a program in the folders that the script or the manifest puts on `PATH`. Returns `Some(Err(_))` if a
-    /// volume with unknown content may contain the program.
+    /// Returns the path of the known executable file `name` in a folder that the script or the manifest puts on `PATH`;
+    /// `None` if there is no such file, and `Some(Err(_))` if a volume with unknown content may contain it.
     fn find_program_on_path(&mut self, name: &str, state: &ShellState) -> Option<Result<String, Needs>> {
         let VariableValue::Text(path) = state.read_variable("PATH", self.world) else { return None };
         let start = path.known_prefix().to_owned();
@@ -119,7 +119,7 @@ impl Interpreter<'_> {
         matches!(state.files.look_up_path(path, self.world), PathEntry::File(_))
     }
 
-    /// Runs a program whose name contains a slash.
+    /// Runs a program that the script names by a path, not by a bare name; `None` if the execution path ends.
     fn run_program_at_path(
         &mut self,
         program_path: &str,
@@ -316,7 +316,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Records that a script is mounted from an object such as a ConfigMap, but that its content is unknown.
+    /// Records that the content of the script at `path` is unknown, if the script is in a read-only mount such as a
+    /// ConfigMap.
     pub(super) fn record_unreadable_mounted_script(&mut self, path: &str, needs: &Needs) {
         if self.world.is_in_read_only_mount(path) {
             self.outcome.has_script = true;
@@ -354,7 +355,7 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Parses and runs a whole script. The commands before a syntax error still run.
+    /// Parses and runs a whole script; `None` if the execution path ends. The commands before a syntax error still run.
     fn run_whole_script(&mut self, script: &str, state: ShellState) -> Option<ShellState> {
         self.outcome.has_script = true;
         if self.dialect == Dialect::Bash {
@@ -385,7 +386,8 @@ impl Interpreter<'_> {
         })
     }
 
-    /// Simulates an unknown program, which may change every writable file.
+    /// Simulates an unknown program, which may read any file and change every writable file; `None` if it replaces the
+    /// shell through `exec`.
     pub(super) fn run_unknown_program(
         &mut self,
         call: &ExpandedCommand,
@@ -420,8 +422,8 @@ impl Interpreter<'_> {
     }
 }
 
-/// Returns true if the interpreter tracks the optional arguments of a program: a server, `exec` or a wrapper such as
-/// `env`.
+/// Returns true for a program whose arguments stay known even if some exist on only one branch of the script: a server,
+/// `exec` or a wrapper such as `env`.
 pub(super) fn supports_optional_arguments(program: &str) -> bool {
     let base = base_name(program);
     is_server_program_name(base) || program == "exec" || super::wrappers::is_wrapper_program(base)
@@ -435,8 +437,8 @@ fn is_modelled_program(program_name: &str) -> bool {
         || super::tools::is_simulated_tool(program_name)
 }
 
-/// Returns the shell and options in a script's `#!` line; `None` if the line names another program or an unsupported
-/// option.
+/// Returns the shell and options in a script's `#!` line, or plain `sh` if there is no such line; `None` if the line
+/// names another program or an unsupported option.
 fn parse_shebang(script: &str) -> Option<(Dialect, ShellOptions)> {
     let mut options = ShellOptions::default();
     let Some(rest) = script.strip_prefix("#!") else { return Some((Dialect::Posix, options)) };

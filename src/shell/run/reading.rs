@@ -1,4 +1,4 @@
-//! `read`, `mapfile` and the other builtins that set variables from input.
+//! Runs `read`, `mapfile` and the other builtins that set variables from input.
 
 use super::arrays::ArrayElement;
 use super::call::ExpandedCommand;

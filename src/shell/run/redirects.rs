@@ -1,4 +1,4 @@
-//! Redirections, and reading and writing through descriptors.
+//! Simulates a command's redirections, and reads from its standard input.
 
 use super::content::FileContent;
 use super::field::ExpandedField;
@@ -16,7 +16,8 @@ use crate::shell::text::{PartialText, TextPiece, TextShape};
 struct OpenedRedirect {
     descriptors: Vec<u32>,
     stream: ShellStream,
-    /// `Some(true)` if opening succeeds, and `None` if that is unknown. The command does not run if opening fails.
+    /// `Some(true)` if the redirection's target can be opened, `Some(false)` if not, and `None` if that is unknown. The
+    /// command does not run if opening fails.
     succeeds: Option<bool>,
 }
 
@@ -24,7 +25,7 @@ struct OpenedRedirect {
 #[derive(Clone)]
 struct SavedDescriptors {
     streams: Vec<(u32, Option<ShellStream>)>,
-    /// The number of files that the enclosing commands had open.
+    /// The number of files that enclosing commands had open before this command's redirections were applied.
     open_file_count: usize,
 }
 
@@ -72,12 +73,14 @@ impl Interpreter<'_> {
         self.join_states(end, skipped)
     }
 
-    /// Handles a failed redirection of a special builtin: `sh` exits, and bash continues.
+    /// Handles a failed redirection of a special builtin: `sh` exits, which gives `None`, and bash continues in the
+    /// returned state.
     pub(super) fn handle_failed_redirect_of_special_builtin(&mut self, state: ShellState) -> Option<ShellState> {
         if self.dialect == Dialect::Posix { self.exit_current_shell(state) } else { Some(state) }
     }
 
-    /// Handles a failed redirection of a compound command, after which busybox continues even under `set -e`.
+    /// Handles a failed redirection of a compound command; `None` if the shell certainly exits. busybox continues even
+    /// under `set -e`, so in `sh` that option becomes unknown.
     pub(super) fn handle_failed_redirect_of_compound(&mut self, mut state: ShellState) -> Option<ShellState> {
         if self.dialect == Dialect::Posix && state.options.errexit == Some(true) {
             state.options.errexit = None;
@@ -199,7 +202,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Expands a here-document. On an unset variable under `set -u`, bash exits, while dash continues without the text.
+    /// Expands a here-document; `None` if the execution path ends. On an unset variable under `set -u`, bash exits,
+    /// while dash continues without the text.
     fn expand_here_document(&mut self, word: &ShellWord, state: &mut ShellState) -> Option<PartialText> {
         let text = self.expand_word_without_splitting(word, state);
         if state.options.nounset == Some(false) || (text.is_none() && self.dialect == Dialect::Bash) {
@@ -319,7 +323,8 @@ fn is_known_or_non_empty_piece(piece: &TextPiece) -> bool {
     !matches!(piece, TextPiece::Unknown(unknown) if unknown.shape > TextShape::Token)
 }
 
-/// Handles `>&N` and `>&-`. Returns the stream and whether the redirection succeeds (`None` if unknown).
+/// Simulates `>&N` or `>&-`. Returns the stream to redirect to, and `Some(true)` if the redirection succeeds or `None`
+/// if that is unknown.
 fn duplicate_descriptor(descriptor: &PartialText, state: &mut ShellState) -> (ShellStream, Option<bool>) {
     match descriptor.as_known_str().map(str::parse::<u32>) {
         Some(Ok(from)) => {

@@ -22,8 +22,8 @@ const NON_INSPECTING_PROGRAMS: [&str; 14] = [
 ];
 
 impl Interpreter<'_> {
-    /// Returns the file at `path` for a command that inspects its text. Records as inspected both `path` and the
-    /// mounted file that it was copied from.
+    /// Returns the file at `path` for a command that depends on its text, such as `grep`. Records both `path` and the
+    /// mounted file that it was copied from as files whose text a fix must not change.
     pub(super) fn read_file_and_record_inspection(&mut self, path: &str, state: &ShellState) -> PathEntry {
         let entry = self.look_up_path_and_record_read(path, state);
         self.outcome.inspected_files.insert(path.to_owned());
@@ -33,7 +33,8 @@ impl Interpreter<'_> {
         entry
     }
 
-    /// Records the files and folders in a command's arguments as inspected, unless the program only copies data.
+    /// Records the files and folders in a command's arguments as files whose text a fix must not change, unless the
+    /// program only copies data.
     pub(super) fn record_operands_as_inspected(&mut self, program: &str, call: &ExpandedCommand, state: &ShellState) {
         if NON_INSPECTING_PROGRAMS.contains(&program) || SOCKET_PROGRAMS.contains(&program) {
             return;
@@ -50,8 +51,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Records as inspected the absolute paths inside a text, such as `--file=/etc/redis/redis.conf` or a command that
-    /// runs later.
+    /// Records the absolute paths inside `text`, such as `--file=/etc/redis/redis.conf` or a command that runs later,
+    /// as files whose text a fix must not change.
     pub(super) fn record_paths_in_text_as_inspected(&mut self, text: &str) {
         for path in text.split(is_path_delimiter).filter(|word| word.len() > 1 && word.starts_with('/')) {
             self.charge_budget_for_recording_path(path);

@@ -1,4 +1,4 @@
-//! `sed`, and the shell functions in images that are built on `sed`.
+//! Runs `sed`, and the shell functions in images that are built on `sed`.
 
 use super::call::ExpandedCommand;
 use super::content::FileContent;
@@ -83,7 +83,7 @@ impl Interpreter<'_> {
         {
             return;
         }
-        state.files.remove_link_record(path, self.world); // `sed -i` replaces the old file with a new one.
+        state.files.remove_link_record(path, self.world); // `sed -i` writes a new file, which replaces a link.
         let edited = match content.text_if_certain() {
             Some(text) => Some(FileContent::from(program.apply_to_text(&text))),
             None if program.edits_lines_independently() => Some(content.map_lines(|text| program.apply_to_text(text))),

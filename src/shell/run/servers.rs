@@ -8,7 +8,8 @@ use super::state::{ExitStatus, ShellState};
 use super::world::PathEntry;
 
 impl Interpreter<'_> {
-    /// Records the start of a server or Sentinel. The script continues only after the server exits or daemonizes.
+    /// Records the start of a server or Sentinel, and returns the state after the server exits or daemonizes; `None` if
+    /// the execution path ends with the server, as after `exec`.
     pub(super) fn record_server_start(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
         if call
             .known_arguments()
@@ -30,7 +31,8 @@ impl Interpreter<'_> {
         if state.has_server && !start.is_sentinel() && self.outcome.starts.iter().any(|other| !other.is_sentinel()) {
             self.outcome.record_unfollowed_code(SEVERAL_SERVERS);
         }
-        // The budget is charged because the start is compared with each earlier start, and its files are read later.
+        // The budget is charged because this server start is compared with each earlier one, and its files are read
+        // later.
         self.world
             .budget_meter()
             .keep((1 + self.outcome.starts.len()) * state.files.clone_size_in_bytes())
@@ -41,7 +43,8 @@ impl Interpreter<'_> {
         if detaches {
             return Some(ShellState { has_server: true, status: ExitStatus::Success, ..state });
         }
-        // The script continues when the server exits or fails to start. A loop would only repeat the same start.
+        // The script continues when the server exits or fails to start. Inside a loop the execution path ends instead,
+        // because the loop would only repeat the same start.
         let is_in_loop = self.frames.iter().any(|frame| matches!(frame, JumpTarget::Loop { .. }));
         if call.is_exec || self.background_depth > 0 || is_in_loop {
             return None;

@@ -1,4 +1,4 @@
-//! Simple commands: expands their words, applies their assignments, and dispatches to a function, builtin or program.
+//! Runs simple commands: expands their words, applies their assignments, and calls a function, builtin or program.
 
 use std::sync::Arc;
 
@@ -113,8 +113,8 @@ impl Interpreter<'_> {
         self.exit_if_errexit_applies(state)
     }
 
-    /// Applies the assignments in `NAME=value command`. Returns the previous variables, to be restored after the
-    /// command.
+    /// Applies the assignments in `NAME=value command`. Returns each name with its previous variable (`None` if the
+    /// script had not set it), to be restored after the command; `None` if the execution path ends.
     fn set_variables_for_one_command(
         &mut self,
         assignments: &[VariableAssignment],
@@ -211,7 +211,8 @@ impl Interpreter<'_> {
         })
     }
 
-    /// Returns the value of the array `name` after the assignment `name[index]=text`.
+    /// Returns the value of the array `name` after the assignment `name[index]=text`; `None` if the execution path
+    /// ends.
     fn build_array_with_element_set(
         &mut self,
         name: &str,
@@ -250,7 +251,7 @@ impl Interpreter<'_> {
     pub(super) fn run_expanded_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
         self.try_charge_budget_for_reading(&call.words).then_some(())?;
         let Some(first) = call.words.first() else {
-            // All words are unknown, so there may be no command at all.
+            // The command has only an unknown number of unknown words, so it may be any program, or no command at all.
             let needs = call.unknown_tail.clone().map_or_else(|| Needs::thing("its name"), |rest| rest.needs);
             return self.run_unknown_program(&call, &needs, state);
         };

@@ -1,4 +1,4 @@
-//! `eval`, `.` and `source`, which run text in the current shell.
+//! Runs the builtins `eval`, `.` and `source`, which run text in the current shell.
 
 use super::call::ExpandedCommand;
 use super::interpreter::Interpreter;
@@ -38,8 +38,9 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Parses `eval NAME="\$PREFIX_$INDEX"`, which only assigns a variable. Returns `NAME` and the `Shape` of
-    /// `PREFIX_0`, which the assigned value is assumed to have.
+    /// Recognises `eval NAME="\$PREFIX_$INDEX"`, which only assigns a variable; `None` for any other `eval`. Returns
+    /// `NAME` and the characters that the variable `PREFIX_0` can contain, which are assumed for the assigned value
+    /// too.
     fn parse_eval_of_indexed_variable(
         &self,
         call: &ExpandedCommand,

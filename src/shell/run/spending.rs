@@ -10,7 +10,8 @@ use crate::shell::tools::symbols::Symbol;
 const WORK_OF_SEARCH: usize = 20_000;
 /// The number of times that a costly regular expression is assumed to visit each byte of its input.
 const COSTLY_SEARCH_PASSES: usize = 64;
-/// The work charged for one byte of a program's arguments, and for matching one expression against one line.
+/// The work charged to the budget for one byte of the arguments of a tool such as `sed`, and also for matching one
+/// regex against one line.
 const WORK_OF_STEP: usize = 32;
 
 impl Interpreter<'_> {
@@ -81,7 +82,8 @@ impl Interpreter<'_> {
         state.clone()
     }
 
-    /// Joins the states of two execution paths into what is true of both. A path that has ended is `None`.
+    /// Joins the states of two execution paths into what is true of both. `None` stands for a path that has ended, and
+    /// is returned if both have.
     pub(super) fn join_states(&self, first: Option<ShellState>, second: Option<ShellState>) -> Option<ShellState> {
         match (first, second) {
             (Some(first), Some(second)) if !self.is_budget_exhausted() => {
@@ -113,10 +115,10 @@ fn estimate_regex_count(arguments: &[PartialText]) -> usize {
     1 + arguments.len() / 4 + arguments.iter().map(|word| count_matching_bytes(word, b";\n{")).sum::<usize>()
 }
 
-/// Counts the bytes in the known pieces of `text` that are among `wanted`.
-fn count_matching_bytes(text: &PartialText, wanted: &[u8]) -> usize {
+/// Counts the bytes in the known pieces of `text` that are in `byte_set`.
+fn count_matching_bytes(text: &PartialText, byte_set: &[u8]) -> usize {
     let counts = text.pieces().iter().map(|piece| match piece {
-        TextPiece::Known(known) => known.bytes().filter(|byte| wanted.contains(byte)).count(),
+        TextPiece::Known(known) => known.bytes().filter(|byte| byte_set.contains(byte)).count(),
         TextPiece::Unknown(_) => 0,
     });
     counts.sum()

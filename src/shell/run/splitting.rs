@@ -25,9 +25,9 @@ pub(super) enum WordFragment {
     Splittable(PartialText),
     /// The boundary between two words, such as between the elements of `"$@"`.
     WordBoundary,
-    /// Words that are either all present or all absent.
+    /// Words that are either all present or all absent, such as the array elements that one branch of a script adds.
     Optional(Arc<[PartialText]>),
-    /// Any number of words, each of which the `Unknown` describes.
+    /// Any number of unknown words. The `UnknownPiece` gives the characters that each word can contain.
     UnknownWords(UnknownPiece),
 }
 
@@ -69,7 +69,8 @@ pub(super) fn split_fields(fragments: &[WordFragment], ifs: Option<&str>) -> Vec
         && unknown.shape == TextShape::Field
         && !matches!(unknown.needs, Needs::Branch(_))
     {
-        // The value is one word, or none if empty. A value set by a branch is excluded, as it may be a glob pattern.
+        // An unknown value without blanks is one word, or no word if it is empty. A value that a branch of the script
+        // sets does not get here, because it may be a glob pattern.
         let word = PartialText::from(UnknownPiece::new(TextShape::Token, unknown.needs.clone()));
         return vec![(ExpandedField::Optional(Arc::new([word])), false)];
     }
@@ -80,8 +81,8 @@ pub(super) fn split_fields(fragments: &[WordFragment], ifs: Option<&str>) -> Vec
     splitter.into_fields()
 }
 
-/// Splits fragments into fields when `IFS` has characters other than whitespace; `None` if shells disagree or a value
-/// is unknown.
+/// Splits fragments into fields, each with a flag that is true if the field may be a glob pattern. Returns `None` if
+/// `ifs` is only whitespace, shells disagree or a value is unknown.
 fn split_at_non_whitespace_ifs(fragments: &[WordFragment], ifs: &str) -> Option<Vec<(ExpandedField, bool)>> {
     if ifs.chars().all(|letter| letter.is_ascii_whitespace()) {
         return None;
@@ -110,7 +111,8 @@ struct FieldSplitter {
     current: Option<PartialText>,
     /// True if the current word contains an unquoted glob pattern.
     has_pattern: bool,
-    /// True if the next text belongs to the preceding unknown words, and so starts no new word.
+    /// True if the last field is a run of unknown words and no separator has followed, so that the next text continues
+    /// those words and starts no new word.
     is_in_unknown_words: bool,
 }
 

@@ -17,7 +17,8 @@ pub(crate) const SEVERAL_SERVERS: Needs =
 pub(crate) struct ServerStart {
     /// The program and its arguments.
     pub(crate) words: Vec<PartialText>,
-    /// Groups of words that are either all present or all absent, each with the index in `words` that it precedes.
+    /// Groups of further arguments that are either all present or all absent, each with the index of the word in
+    /// `words` before which the group belongs.
     pub(crate) optional: Vec<(usize, Arc<[PartialText]>)>,
     /// The reason why an unknown number of further arguments may follow `words`; `None` if none follow.
     pub(crate) unknown_tail: Option<Needs>,
@@ -58,23 +59,26 @@ pub(crate) enum AfterServerStart {
 /// The result of running a container's scripts.
 #[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct ScriptOutcome {
-    /// The possible server starts, of which one happens.
+    /// The server starts on the script's different execution paths, of which one happens in the real container.
     pub(crate) starts: Vec<ServerStart>,
     /// The missing inputs for code that the interpreter could not follow and that may start a server.
     pub(crate) unfollowed: Vec<Needs>,
-    /// The missing input for a script that is mounted from an object, such as a ConfigMap, that could not be read.
+    /// The missing input for a script that is mounted from an object, such as a ConfigMap, that could not be read;
+    /// `None` if there is no such script.
     pub(crate) unreadable_script: Option<Needs>,
-    /// The missing input for a command that may change a running server's configuration.
+    /// The missing input for the first command that may change a running server's configuration; `None` if no command
+    /// may.
     pub(crate) runtime_config_change: Option<Needs>,
     /// The files that a program other than the server reads, as in `grep requirepass /conf/redis.conf`.
     pub(crate) inspected_files: BTreeSet<String>,
-    /// The files and folders that a command creates if they are missing.
+    /// The paths that the script creates if they are missing, for example with `touch`, `mkdir` or a redirection.
     pub(crate) created_paths: BTreeSet<String>,
     /// The programs that were run and whose behaviour is unknown.
     pub(crate) unknown_programs: Vec<String>,
-    /// The path of the last script that a command tried to run and that does not exist.
+    /// The path of the last script that a command tried to run and that does not exist; `None` if no script was
+    /// missing.
     pub(crate) missing_script: Option<String>,
-    /// True if any script was run.
+    /// True if the container's command runs a script, either inline or from a file.
     pub(crate) has_script: bool,
     /// True if a script contains the name of a server program.
     pub(crate) mentions_server: bool,
@@ -85,8 +89,8 @@ pub(crate) struct ScriptOutcome {
 }
 
 impl ScriptOutcome {
-    /// Records the missing input for code that could not be followed and may start a server. Keeps up to eight distinct
-    /// entries.
+    /// Records the missing input for code that the interpreter can't simulate and that may start a server. Keeps up to
+    /// eight distinct entries.
     pub(crate) fn record_unfollowed_code(&mut self, needs: Needs) {
         if self.unfollowed.len() < 8 && !self.unfollowed.contains(&needs) {
             self.unfollowed.push(needs);

@@ -37,12 +37,12 @@ impl ExitStatus {
         }
     }
 
-    pub(super) fn join_with_other_branch(self, other: Self) -> Self {
-        if self == other { self } else { Self::Unknown }
+    pub(super) fn join_with_other_branch(self, other_branch: Self) -> Self {
+        if self == other_branch { self } else { Self::Unknown }
     }
 }
 
-/// The value of a variable.
+/// The value of a shell variable: unset, a partly known text, or a bash array.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum VariableValue {
     Unset,
@@ -79,12 +79,13 @@ impl ShellVariable {
     }
 }
 
-/// `$0` and the positional parameters.
+/// A shell's `$0` and its positional parameters `$1`, `$2` and so on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PositionalParameters {
     pub(crate) zero: PartialText,
     pub(crate) list: Vec<PartialText>,
-    /// The description of an unknown number of further parameters, if any may follow `list`.
+    /// The characters and the missing input of an unknown number of further parameters after `list`; `None` if none
+    /// follow.
     pub(crate) unknown_tail: Option<UnknownPiece>,
 }
 
@@ -116,7 +117,8 @@ pub(crate) struct ShellOptions {
 }
 
 impl ShellOptions {
-    /// Sets an option by its long name.
+    /// Turns the shell option with a long name, such as `errexit`, on or off. Options that are not simulated are
+    /// ignored.
     pub(super) fn set_by_long_name(&mut self, name: &str, is_on: bool) {
         match name {
             "errexit" => self.errexit = Some(is_on),
@@ -128,7 +130,8 @@ impl ShellOptions {
         }
     }
 
-    /// Sets an option by its letter.
+    /// Turns the shell option with a letter, such as the `e` of `set -e`, on or off. Options that are not simulated are
+    /// ignored.
     pub(super) fn set_by_letter(&mut self, letter: char, is_on: bool) {
         match letter {
             'e' => self.errexit = Some(is_on),
@@ -139,14 +142,14 @@ impl ShellOptions {
         }
     }
 
-    pub(super) fn join_with_other_branch(self, other: Self) -> Self {
+    pub(super) fn join_with_other_branch(self, other_branch: Self) -> Self {
         let joined = |first: Option<bool>, second: Option<bool>| if first == second { first } else { None };
         Self {
-            errexit: joined(self.errexit, other.errexit),
-            noglob: joined(self.noglob, other.noglob),
-            pipefail: joined(self.pipefail, other.pipefail),
-            noclobber: joined(self.noclobber, other.noclobber),
-            nounset: joined(self.nounset, other.nounset),
+            errexit: joined(self.errexit, other_branch.errexit),
+            noglob: joined(self.noglob, other_branch.noglob),
+            pipefail: joined(self.pipefail, other_branch.pipefail),
+            noclobber: joined(self.noclobber, other_branch.noclobber),
+            nounset: joined(self.nounset, other_branch.nounset),
         }
     }
 }
@@ -178,9 +181,11 @@ pub(crate) struct ShellState {
     pub(crate) streams: CopyOnWrite<Streams>,
     pub(crate) options: ShellOptions,
     pub(crate) status: ExitStatus,
-    /// The exit status of the last command substitution in the words that are being expanded.
+    /// The exit status of the last command substitution in the words that are being expanded; `None` if they have had
+    /// none.
     pub(crate) substitution_status: Option<ExitStatus>,
-    /// The variables that `local` has shadowed, with one map for each running function.
+    /// The variables that `local` has shadowed, with one map for each running function. `None` means that the script
+    /// had not set the variable.
     pub(crate) shadowed: Vec<BTreeMap<String, Option<ShellVariable>>>,
     /// True if a server that the script started earlier is still running.
     pub(crate) has_server: bool,
@@ -190,13 +195,13 @@ pub(crate) struct ShellState {
 }
 
 impl ShellState {
-    pub(crate) fn new(directory: Option<String>, files: CopyOnWrite<ContainerFiles>) -> Self {
+    pub(crate) fn new(working_directory: Option<String>, files: CopyOnWrite<ContainerFiles>) -> Self {
         Self {
             variables: CopyOnWrite::default(),
             unknown_variables_reason: None,
             functions: CopyOnWrite::default(),
             parameters: PositionalParameters::without_arguments(),
-            directory,
+            directory: working_directory,
             files,
             streams: CopyOnWrite::default(),
             options: ShellOptions::default(),
@@ -209,7 +214,7 @@ impl ShellState {
     }
 
     /// Returns the value of the variable `name`, falling back to the container's environment.
-    pub(crate) fn read_variable(&self, name: &str, world: &dyn ContainerAtStartup) -> VariableValue {
+    pub(crate) fn read_variable(&self, name: &str, container: &dyn ContainerAtStartup) -> VariableValue {
         let value = match (self.variables.get(name), &self.unknown_variables_reason) {
             (Some(variable), _) => variable.value.clone(),
             (None, None) if name == "IFS" => VariableValue::Text(PartialText::from(" \t\n")),
@@ -217,21 +222,22 @@ impl ShellState {
                 Some(directory) => VariableValue::Text(PartialText::from(directory.as_str())),
                 None => VariableValue::Text(PartialText::fully_unknown(Needs::thing("the working directory"))),
             },
-            (None, None) => VariableValue::Text(world.environment_variable(name)),
+            (None, None) => VariableValue::Text(container.environment_variable(name)),
             (None, Some(needs)) => VariableValue::Text(PartialText::fully_unknown(
                 Needs::thing("the value of {} after {}").with(name).with(needs),
             )),
         };
         match value {
             VariableValue::Text(text) if text.as_known_str().is_none() => {
-                VariableValue::Text(text.narrow_to_shape(world.shape_of_variable(name)))
+                VariableValue::Text(text.narrow_to_shape(container.shape_of_variable(name)))
             }
             value => value,
         }
     }
 
-    /// Assigns a value to a variable. An exported variable stays exported.
-    pub(crate) fn set_variable(&mut self, name: &str, value: VariableValue, world: &dyn ContainerAtStartup) {
+    /// Assigns a value to a variable. An exported variable stays exported. A read-only variable keeps its value, and
+    /// the attempt is recorded.
+    pub(crate) fn set_variable(&mut self, name: &str, value: VariableValue, container: &dyn ContainerAtStartup) {
         if name == "GLOBIGNORE" {
             self.options.noglob = None;
         }
@@ -243,7 +249,7 @@ impl ShellState {
             Some(variable) => variable.is_exported,
             // A variable from the container's environment is exported, and an unknown variable may be.
             None => {
-                world.environment_variable(name).as_known_str().is_some() || self.unknown_variables_reason.is_some()
+                container.environment_variable(name).as_known_str().is_some() || self.unknown_variables_reason.is_some()
             }
         };
         self.variables.insert(name.to_owned(), ShellVariable { value, is_exported, is_read_only: false });

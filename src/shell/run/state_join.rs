@@ -11,40 +11,42 @@ use crate::shell::text::{TextShape, UnknownPiece};
 
 impl ShellState {
     /// Merges the states of two execution paths. A value that differs between the paths becomes unknown.
-    pub(crate) fn merge_with_other_path(mut self, other: Self, world: &dyn ContainerAtStartup) -> Self {
-        let weight = other.clone_size_in_bytes();
+    pub(crate) fn merge_with_other_path(mut self, other_branch: Self, container: &dyn ContainerAtStartup) -> Self {
+        let weight = other_branch.clone_size_in_bytes();
         // Joining two states costs about as much work as creating both.
-        let is_within_budget = world.budget_meter().work(self.clone_size_in_bytes() + weight);
-        world.budget_meter().give_back(weight);
-        if !is_within_budget || self == other {
+        let is_within_budget = container.budget_meter().work(self.clone_size_in_bytes() + weight);
+        container.budget_meter().give_back(weight);
+        if !is_within_budget || self == other_branch {
             return self;
         }
-        if self.variables != other.variables || self.unknown_variables_reason != other.unknown_variables_reason {
-            let joined = join_differing_variables(&self, &other, world);
+        if self.variables != other_branch.variables
+            || self.unknown_variables_reason != other_branch.unknown_variables_reason
+        {
+            let joined = join_differing_variables(&self, &other_branch, container);
             self.variables.extend(joined);
         }
-        self.unknown_variables_reason = self.unknown_variables_reason.or(other.unknown_variables_reason);
-        if self.functions != other.functions {
-            self.functions = join_function_definitions(&self.functions, &other.functions).into();
+        self.unknown_variables_reason = self.unknown_variables_reason.or(other_branch.unknown_variables_reason);
+        if self.functions != other_branch.functions {
+            self.functions = join_function_definitions(&self.functions, &other_branch.functions).into();
         }
-        self.parameters = join_positional_parameters(self.parameters, &other.parameters);
-        if self.directory != other.directory {
+        self.parameters = join_positional_parameters(self.parameters, &other_branch.parameters);
+        if self.directory != other_branch.directory {
             self.directory = None;
         }
-        if self.files != other.files {
-            self.files.join_with_other_branch(&other.files, world);
+        if self.files != other_branch.files {
+            self.files.join_with_other_branch(&other_branch.files, container);
         }
-        if self.streams != other.streams {
-            self.streams.merge_with_other_path(&other.streams);
+        if self.streams != other_branch.streams {
+            self.streams.merge_with_other_path(&other_branch.streams);
         }
-        self.options = self.options.join_with_other_branch(other.options);
-        self.status = self.status.join_with_other_branch(other.status);
-        if self.substitution_status != other.substitution_status {
+        self.options = self.options.join_with_other_branch(other_branch.options);
+        self.status = self.status.join_with_other_branch(other_branch.status);
+        if self.substitution_status != other_branch.substitution_status {
             self.substitution_status = Some(ExitStatus::Unknown);
         }
-        self.shadowed = join_shadowed_variables(self.shadowed, &other.shadowed, world);
-        self.has_server |= other.has_server;
-        self.has_assigned_read_only |= other.has_assigned_read_only;
+        self.shadowed = join_shadowed_variables(self.shadowed, &other_branch.shadowed, container);
+        self.has_server |= other_branch.has_server;
+        self.has_assigned_read_only |= other_branch.has_assigned_read_only;
         self
     }
 }
@@ -53,13 +55,13 @@ impl ShellState {
 fn join_differing_variables(
     first: &ShellState,
     second: &ShellState,
-    world: &dyn ContainerAtStartup,
+    container: &dyn ContainerAtStartup,
 ) -> Vec<(String, ShellVariable)> {
     let mut joined = Vec::new();
     for name in list_differing_keys(&first.variables, &second.variables) {
-        let (first_value, second_value) = (first.read_variable(name, world), second.read_variable(name, world));
+        let (first_value, second_value) = (first.read_variable(name, container), second.read_variable(name, container));
         let value = join_variable_values(name, first_value, &second_value);
-        let is_exported = is_variable_exported(name, first, world) || is_variable_exported(name, second, world);
+        let is_exported = is_variable_exported(name, first, container) || is_variable_exported(name, second, container);
         let is_read_only = |state: &ShellState| state.variables.get(name).is_some_and(|variable| variable.is_read_only);
         let is_read_only = is_read_only(first) || is_read_only(second);
         joined.push((name.clone(), ShellVariable { value, is_exported, is_read_only }));
@@ -67,11 +69,11 @@ fn join_differing_variables(
     joined
 }
 
-fn is_variable_exported(name: &str, state: &ShellState, world: &dyn ContainerAtStartup) -> bool {
+fn is_variable_exported(name: &str, state: &ShellState, container: &dyn ContainerAtStartup) -> bool {
     state
         .variables
         .get(name)
-        .map_or_else(|| world.environment_variable(name).as_known_str().is_some(), |variable| variable.is_exported)
+        .map_or_else(|| container.environment_variable(name).as_known_str().is_some(), |variable| variable.is_exported)
 }
 
 fn join_variable_values(variable_name: &str, first: VariableValue, second: &VariableValue) -> VariableValue {
@@ -126,7 +128,7 @@ type ShadowedVariables = Vec<BTreeMap<String, Option<ShellVariable>>>;
 fn join_shadowed_variables(
     first: ShadowedVariables,
     second: &ShadowedVariables,
-    world: &dyn ContainerAtStartup,
+    container: &dyn ContainerAtStartup,
 ) -> ShadowedVariables {
     let mut joined = first;
     for (frame, other_frame) in joined.iter_mut().zip(second) {
@@ -134,7 +136,8 @@ fn join_shadowed_variables(
             match frame.get_mut(name) {
                 Some(saved) if saved == other_saved => {}
                 Some(saved) => {
-                    *saved = Some(join_values_of_shadowed_variable([saved.take(), other_saved.clone()], name, world));
+                    *saved =
+                        Some(join_values_of_shadowed_variable([saved.take(), other_saved.clone()], name, container));
                 }
                 None => drop(frame.insert(name.clone(), other_saved.clone())),
             }
@@ -148,10 +151,11 @@ fn join_shadowed_variables(
 fn join_values_of_shadowed_variable(
     variables: [Option<ShellVariable>; 2],
     name: &str,
-    world: &dyn ContainerAtStartup,
+    container: &dyn ContainerAtStartup,
 ) -> ShellVariable {
     let [first, second] = variables.map(|variable| {
-        variable.unwrap_or_else(|| ShellVariable::new_exported(VariableValue::Text(world.environment_variable(name))))
+        variable
+            .unwrap_or_else(|| ShellVariable::new_exported(VariableValue::Text(container.environment_variable(name))))
     });
     ShellVariable {
         value: join_variable_values(name, first.value, &second.value),

@@ -33,7 +33,7 @@ pub(crate) struct Streams {
 /// A file that a command keeps open while its nested commands run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OpenFile {
-    /// The file's location, as returned by [`super::world::ContainerAtStartup::locate_in_pod`].
+    /// The file's path, as `VOLUME:PATH` if the file is in a volume that the Pod's containers share.
     pub(crate) location: String,
     pub(crate) is_open_for_reading: bool,
     /// True if another command wrote the file while it was open for reading.
@@ -52,7 +52,8 @@ impl Default for Streams {
 }
 
 impl Streams {
-    /// Returns the stream that `descriptor` is open on.
+    /// Returns the stream that `descriptor` is open on, or `ShellStream::Null` if it is closed. An input is unknown
+    /// once an open file was written while it was being read.
     pub(crate) fn stream_of_descriptor(&self, descriptor: u32) -> ShellStream {
         match self.open.get(&descriptor) {
             Some(ShellStream::Input(_)) if self.open_files.iter().any(|file| file.was_written_while_read) => {
@@ -88,17 +89,17 @@ impl Streams {
         MAP_ENTRY_BYTES * (self.open.len() + self.captured.len() + self.open_files.len())
     }
 
-    pub(crate) fn merge_with_other_path(&mut self, other: &Self) {
+    pub(crate) fn merge_with_other_path(&mut self, other_branch: &Self) {
         const NEEDS: Needs = Needs::branch("prints");
-        for (captured, other_captured) in self.captured.iter_mut().zip(&other.captured) {
+        for (captured, other_captured) in self.captured.iter_mut().zip(&other_branch.captured) {
             *captured = captured.merge_alternatives(other_captured, &NEEDS);
         }
         for (number, stream) in &mut self.open {
-            if other.open.get(number) != Some(stream) {
+            if other_branch.open.get(number) != Some(stream) {
                 *stream = ShellStream::Unknown(NEEDS);
             }
         }
-        for (index, other_file) in other.open_files.iter().enumerate() {
+        for (index, other_file) in other_branch.open_files.iter().enumerate() {
             match self.open_files.get_mut(index) {
                 Some(file) => file.was_written_while_read |= other_file.was_written_while_read,
                 None => self.open_files.push(other_file.clone()),

@@ -23,10 +23,10 @@ const SIMULATED_TOOLS: [&str; 22] = [
 /// The programs that read their input to its end, whatever their options.
 const TOOLS_READING_ALL_INPUT: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
 
-/// Returns true if the file that `operand` names certainly exists. `-` is the standard input, which always exists.
-fn file_certainly_exists(operand: &PartialText, state: &ShellState, world: &dyn ContainerAtStartup) -> bool {
+/// Returns true if `operand` is `-`, the standard input, or names a file that certainly exists.
+fn file_certainly_exists(operand: &PartialText, state: &ShellState, container: &dyn ContainerAtStartup) -> bool {
     operand.as_known_str() == Some("-")
-        || matches!(resolve_absolute_path(operand, state), ResolvedPath::Known(path) if matches!(state.files.look_up_path(&path, world), PathEntry::File(_)))
+        || matches!(resolve_absolute_path(operand, state), ResolvedPath::Known(path) if matches!(state.files.look_up_path(&path, container), PathEntry::File(_)))
 }
 
 /// Returns true if this argument of `find` neither runs a command nor changes a file.
@@ -202,7 +202,8 @@ impl Interpreter<'_> {
         if files.iter().any(|word| word.known_prefix().len() > 1 && word.known_prefix().starts_with('-')) {
             return self.finish_with_unknown_output_and_status("cat", state);
         }
-        // `cat FILE > OTHER` keeps the origin of the file's content, such as a ConfigMap.
+        // The files are copied one by one below, so that `cat FILE > OTHER` can keep the record of the mounted file,
+        // such as a ConfigMap key, that the content came from.
         let mut status = ExitStatus::Success;
         let mut state = state;
         if files.is_empty() {
@@ -226,8 +227,9 @@ impl Interpreter<'_> {
         ShellState { status, ..state }
     }
 
-    /// Copies `file` whole if the standard output goes to an empty file, so that the copy keeps the content's origin.
-    /// Returns true if the file was copied.
+    /// Simulates `cat FILE > TARGET` for an empty `TARGET` by copying the whole content, which keeps the record of the
+    /// mounted file that it came from. Returns false, and copies nothing, for any other standard output or an unknown
+    /// file.
     fn try_copy_file_to_empty_stdout_file(&mut self, file: &PartialText, state: &mut ShellState) -> bool {
         let super::streams::ShellStream::File(target) = state.streams.stream_of_descriptor(1) else { return false };
         let ResolvedPath::Known(source) = resolve_absolute_path(file, state) else { return false };

@@ -12,8 +12,8 @@ use crate::shell::syntax::{CommandKind, CommandList, RedirectKind, ShellWord, Wo
 use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::pattern::{self, Pattern};
 
-/// The maximum size of one expanded text, such as a here-document. Without a limit, a few lines of `x=$x$x` would
-/// exceed that size.
+/// The maximum size of one expanded text, such as a here-document; a larger text becomes unknown. Without a limit, a
+/// few lines of `x=$x$x` would grow a text exponentially.
 const MAX_TEXT_BYTES: usize = 64 << 10;
 
 impl Interpreter<'_> {
@@ -76,7 +76,7 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// Records that the script searches the files that match the glob `pattern`.
+    /// Records the glob `pattern`, as an absolute path, among the files whose text a fix must not change.
     fn record_searched_glob(&mut self, pattern: &PartialText, state: &ShellState) {
         if let ResolvedPath::Known(path) = resolve_absolute_path(pattern, state) {
             self.outcome.inspected_files.insert(path);
@@ -119,7 +119,7 @@ impl Interpreter<'_> {
     }
 
     /// Expands `word` without field splitting, as for the value of an assignment, the target of a redirection or a
-    /// here-document.
+    /// here-document; `None` if the execution path ends.
     pub(super) fn expand_word_without_splitting(
         &mut self,
         word: &ShellWord,
@@ -149,7 +149,8 @@ impl Interpreter<'_> {
         Some(whole)
     }
 
-    /// Expands the parts of a word into fragments, which are not yet split into fields.
+    /// Expands the parts of a word into fragments, which are not yet split into fields; `None` if the execution path
+    /// ends.
     pub(super) fn expand_parts_to_fragments(
         &mut self,
         parts: &[WordPart],
@@ -201,8 +202,8 @@ impl Interpreter<'_> {
     /// Runs the commands of a process substitution, and keeps only their effect on files.
     fn run_process_substitution(&mut self, commands: &CommandList, state: &mut ShellState) {
         let mut inner = self.fork_state(state);
-        // `<(…)` and `>(…)` are treated alike: either descriptor may be connected to the outer command, so both become
-        // unknown.
+        // `<(…)` and `>(…)` are treated alike: the inner command's standard input or output may be connected to the
+        // outer command, so both become unknown.
         for descriptor in [0, 1] {
             let stream = ShellStream::Unknown(Needs::thing("a command that runs beside another"));
             if let Some(ShellStream::File(path)) = inner.streams.open.insert(descriptor, stream) {
@@ -313,7 +314,8 @@ impl Interpreter<'_> {
         Some(output.without_trailing_newlines())
     }
 
-    /// Expands `$(< FILE)`. bash reads the file; dash only opens it, which gives an empty text.
+    /// Expands `$(< FILE)`; `None` if the execution path ends. bash reads the file; dash only opens it, which gives an
+    /// empty text.
     fn read_file_for_command_substitution(&mut self, path: &ShellWord, state: &mut ShellState) -> Option<PartialText> {
         let text = self.expand_word_without_splitting(path, state)?;
         let content = self.read_file_operand(&text, state);
@@ -335,7 +337,7 @@ fn ifs_can_split_numbers(ifs: &str) -> bool {
     ifs.contains(|letter: char| letter == '-' || letter.is_ascii_digit())
 }
 
-/// Returns the word `FILE` if the commands of a substitution are just `< FILE`.
+/// Returns the word `FILE` if the commands of a substitution are just `< FILE`; `None` for any other commands.
 fn find_lone_input_redirect_path(list: &CommandList) -> Option<&ShellWord> {
     let [item] = list.as_slice() else { return None };
     let [command] = item.first.commands.as_slice() else { return None };

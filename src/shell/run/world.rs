@@ -45,7 +45,8 @@ pub(crate) trait ContainerAtStartup {
     /// in a shared volume, and otherwise the path itself.
     fn locate_in_pod(&self, path: &str) -> String;
 
-    /// Looks up a location that [`ContainerAtStartup::locate_in_pod`] returned.
+    /// Returns the file or folder that is at `location` when the container starts. `location` is `VOLUME:PATH` for a
+    /// shared volume, and otherwise an absolute path.
     fn look_up_pod_location(&self, location: &str) -> PathEntry;
 
     /// Returns the value that an environment variable has when the container starts.
@@ -59,8 +60,8 @@ pub(crate) trait ContainerAtStartup {
         false
     }
 
-    /// Returns true if a symbolic link is treated, in every container, as a copy of its target made when the link was
-    /// created.
+    /// Returns true if the simulation may treat each `ln -s` as a copy of the link's target, made when the link is
+    /// created, also for the Pod's other containers.
     fn treats_symlink_as_copy(&self) -> bool {
         false
     }
@@ -94,13 +95,13 @@ pub(crate) enum KnownCommand {
     ReturnsStatus(Option<bool>),
     /// The command skips this many words, its own name included, and runs the remaining words as a command.
     RunsArguments(usize),
-    /// When a script calls the command, it runs this script text with its arguments. When a manifest calls it directly,
-    /// it has the boxed behaviour: the flags that it appends are then modelled as a `FlagsVariable`, which fixes may
-    /// write to.
+    /// A command that runs this script text with its own arguments, if a script calls it. If the manifest calls it
+    /// directly, it has the boxed behaviour instead, so that the flags that it appends from an environment variable are
+    /// modelled as a variable to which fixes may write.
     RunsScript(&'static str, Box<Self>),
-    /// The command runs this server program with its own arguments.
+    /// The command runs the named server program, and passes its own arguments on to that server.
     RunsServer(&'static str),
-    /// The command runs the word at this index as a script, perhaps several times.
+    /// The command runs the word at this index of its command line as a shell script, perhaps several times.
     EvaluatesArgument(usize),
     /// `replace_in_file FILE PATTERN WITH` of Bitnami's library, which runs `sed -E` on the lines of the file.
     ReplacesInFile,

@@ -6,7 +6,7 @@ use crate::shell::text::PartialText;
 
 /// The command that a wrapper program, such as `env` or `gosu`, starts.
 pub(super) enum WrappedCommand {
-    /// The wrapped command begins at this word index.
+    /// The wrapped command begins at this index among the words of the wrapper's command line.
     Command(usize),
     /// The wrapped command begins at word `start`, and `variables` are set for it, or unset if their value is `None`.
     WithVariables { start: usize, variables: Vec<(String, Option<PartialText>)> },
@@ -95,8 +95,12 @@ const WRAPPERS: [WrapperSyntax; 26] = [
     wrapper_syntax("flock", &["-w", "-E", "--wait", "--timeout", "--conflict-exit-code"], 1),
 ];
 
-const fn wrapper_syntax(name: &'static str, with_value: &'static [&'static str], operands: usize) -> WrapperSyntax {
-    WrapperSyntax { name, options_with_value: with_value, operand_count: operands }
+const fn wrapper_syntax(
+    name: &'static str,
+    options_with_value: &'static [&'static str],
+    operand_count: usize,
+) -> WrapperSyntax {
+    WrapperSyntax { name, options_with_value, operand_count }
 }
 
 /// Returns true if the program with this base name is known to start another command.
@@ -154,7 +158,7 @@ impl WrapperSyntax {
     }
 }
 
-/// Parses `env [-i] [-u NAME] [NAME=VALUE]… COMMAND`.
+/// Returns the command, and the variables to set or unset for it, in `env [-i] [-u NAME] [NAME=VALUE]… COMMAND`.
 fn find_command_wrapped_by_env(call: &ExpandedCommand) -> WrappedCommand {
     let mut at = 1;
     let mut set = Vec::new();
@@ -199,7 +203,8 @@ fn find_command_wrapped_by_env(call: &ExpandedCommand) -> WrappedCommand {
     }
 }
 
-/// Parses `su USER -c SCRIPT`.
+/// Returns the position of the script in `su USER -c SCRIPT`; `WrappedCommand::Unknown` for a login shell or without
+/// `-c`.
 fn find_script_run_by_su(call: &ExpandedCommand) -> WrappedCommand {
     if call.arguments().iter().any(is_login_option) {
         return WrappedCommand::Unknown;

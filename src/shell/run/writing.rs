@@ -60,7 +60,7 @@ impl Interpreter<'_> {
         state.files.write_file(path, content, self.world);
     }
 
-    /// Records a file or directory that a command creates if it is missing.
+    /// Adds `path` to the files and folders that the script creates if they are missing.
     pub(super) fn record_created_path(&mut self, path: &str) {
         if !self.outcome.created_paths.contains(path) && self.world.budget_meter().keep(MAP_ENTRY_BYTES + path.len()) {
             self.outcome.created_paths.insert(path.to_owned());
