@@ -8,7 +8,7 @@ pub(crate) type CommandList = Vec<AndOrList>;
 /// Pipelines joined by `&&` and `||`, which form one entry of a command list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct AndOrList {
-    /// The first pipeline.
+    /// The pipeline before the first `&&` or `||`, which always runs.
     pub(crate) first: Pipeline,
     /// The later pipelines, each with the `&&` or `||` before it. Both operators have the same precedence.
     pub(crate) rest: Vec<(Connector, Pipeline)>,
@@ -17,8 +17,8 @@ pub(crate) struct AndOrList {
 }
 
 impl AndOrList {
-    /// Returns the `if` or `case` command if the list consists of that command alone, without redirections. The failure
-    /// of such a command does not end a script under `set -e`.
+    /// Returns the `if` or `case` command if the list consists of that command alone, without redirections; `None`
+    /// otherwise. The failure of such a command does not end a script under `set -e`.
     pub(crate) fn as_lone_if_or_case(&self) -> Option<&ShellCommand> {
         let [command] = self.first.commands.as_slice() else { return None };
         let is_branching = matches!(command.kind, CommandKind::If { .. } | CommandKind::Case { .. });
@@ -30,9 +30,9 @@ impl AndOrList {
 /// The operator between two pipelines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Connector {
-    /// `&&`
+    /// `&&` runs the next pipeline if the previous one succeeded.
     And,
-    /// `||`
+    /// `||` runs the next pipeline if the previous one failed.
     Or,
 }
 
@@ -134,7 +134,7 @@ pub(crate) enum CaseArmEnd {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VariableAssignment {
     pub(crate) name: String,
-    /// The array index in bash's `NAME[index]=value`.
+    /// The array index in bash's `NAME[index]=value`; `None` for an assignment without an index.
     pub(crate) index: Option<ShellWord>,
     /// True for bash's `NAME+=value`.
     pub(crate) is_append: bool,
@@ -158,16 +158,16 @@ pub(crate) struct Redirect {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RedirectKind {
-    /// `< file`
+    /// `< file` reads from the file.
     Read(ShellWord),
-    /// `> file` and `>| file`
+    /// `> file` or `>| file` empties the file and writes to it.
     Write(ShellWord),
-    /// `>> file`
+    /// `>> file` appends to the file.
     Append(ShellWord),
-    /// `<> file`
+    /// `<> file` opens the file for reading and writing.
     ReadWrite(ShellWord),
-    /// `<& n` or `>& n`. The word is a number, `-`, a number followed by `-`, or has expansions. `Redirect::descriptor`
-    /// is always set for this kind.
+    /// `<& n` or `>& n` duplicates or closes a descriptor. The word is a number, `-`, a number followed by `-`, or has
+    /// expansions. `Redirect::descriptor` is always set for this kind.
     Duplicate(ShellWord),
     /// bash's `&> file` or `>& file`, which redirects the standard output and the standard error.
     WriteBoth(ShellWord),
@@ -186,7 +186,7 @@ pub(crate) struct ShellWord {
 }
 
 impl ShellWord {
-    /// Returns the word's text if it is a single literal without quotes or expansions.
+    /// Returns the word's text if it is a single literal without quotes or expansions; `None` otherwise.
     pub(crate) fn as_unquoted_literal(&self) -> Option<&str> {
         match self.parts.as_slice() {
             [WordPart::Bare(text)] => Some(text),
@@ -194,7 +194,7 @@ impl ShellWord {
         }
     }
 
-    /// Returns the word's text if it is a single literal without expansions, quoted or not.
+    /// Returns the word's text if it is a single literal without expansions, quoted or not; `None` otherwise.
     pub(crate) fn as_literal(&self) -> Option<&str> {
         let parts = if let [WordPart::DoubleQuoted(parts)] = self.parts.as_slice() { parts } else { &self.parts };
         match parts.as_slice() {
@@ -231,7 +231,7 @@ pub(crate) enum WordPart {
 pub(crate) struct Parameter {
     /// A variable name, the number of a positional parameter, or one of `@*#?-$!`.
     pub(crate) name: String,
-    /// The array index `[…]` after the name.
+    /// The array index in `${NAME[…]}`; `None` if the expansion has no index.
     pub(crate) index: Option<ArrayIndex>,
     pub(crate) operation: ParameterOperation,
 }
@@ -254,7 +254,7 @@ impl Parameter {
     }
 }
 
-/// The index of an array.
+/// The subscript in bash's `${NAME[…]}`, which selects one element of an array or all of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ArrayIndex {
     /// `[@]` expands to each element as a separate word.
@@ -267,9 +267,9 @@ pub(crate) enum ArrayIndex {
 /// The operation that `${…}` applies to the parameter's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ParameterOperation {
-    /// `${NAME}`
+    /// `${NAME}` gives the value unchanged.
     Value,
-    /// `${#NAME}`
+    /// `${#NAME}` gives the length of the value.
     Length,
     /// bash's indirect expansion: `${!NAME}`.
     Indirect,
@@ -277,14 +277,14 @@ pub(crate) enum ParameterOperation {
     Keys,
     /// bash's `${!PREFIX*}`, which lists the variable names with that prefix.
     Names,
-    /// `${NAME-word}`. With a colon, as in `${NAME:-word}`, an empty value counts as unset; the same goes for `=`, `?`
-    /// and `+`.
+    /// `${NAME-word}` gives `word` if the variable is unset. With a colon, as in `${NAME:-word}`, an empty value counts
+    /// as unset; the same goes for `=`, `?` and `+`.
     Default { with_colon: bool, word: ShellWord },
-    /// `${NAME=word}`
+    /// `${NAME=word}` assigns `word` to the variable if the variable is unset.
     Assign { with_colon: bool, word: ShellWord },
-    /// `${NAME?word}`
+    /// `${NAME?word}` exits the shell with the message `word` if the variable is unset.
     Require { with_colon: bool, word: ShellWord },
-    /// `${NAME+word}`
+    /// `${NAME+word}` gives `word` if the variable is set, and otherwise an empty text.
     Alternative { with_colon: bool, word: ShellWord },
     /// `${NAME#pattern}` removes the shortest matching prefix, and `##` the longest.
     RemovePrefix { is_longest: bool, pattern: ShellWord },

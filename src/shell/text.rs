@@ -134,7 +134,7 @@ impl PartialText {
         })
     }
 
-    /// Returns the missing input of the first unknown piece.
+    /// Returns the missing input of the first unknown piece, or a generic description if the whole text is known.
     pub(crate) fn missing_input(&self) -> Needs {
         self.first_unknown_piece().map_or_else(|| Needs::thing("its value"), |unknown| unknown.needs.clone())
     }
@@ -259,7 +259,7 @@ impl PartialText {
         Some((line.to_owned(), Some(rest)))
     }
 
-    /// Removes and returns the last piece.
+    /// Removes and returns the last piece; `None` if the text is empty.
     pub(crate) fn pop_piece(&mut self) -> Option<TextPiece> {
         self.pieces.is_some().then(|| self.pieces_mut().pop()).flatten()
     }

@@ -85,7 +85,7 @@ struct ConditionParser<'r> {
 }
 
 impl ConditionParser<'_> {
-    /// Evaluates `a || b`.
+    /// Evaluates one or more tests joined by `||`; `None` if the syntax is invalid or unsupported.
     fn evaluate_or(&mut self) -> Option<ConditionResult> {
         let mut truth = self.evaluate_and()?;
         while self.try_consume_operator("||") {
@@ -95,7 +95,7 @@ impl ConditionParser<'_> {
         Some(truth)
     }
 
-    /// Evaluates `a && b`.
+    /// Evaluates one or more tests joined by `&&`; `None` if the syntax is invalid or unsupported.
     fn evaluate_and(&mut self) -> Option<ConditionResult> {
         let mut truth = self.evaluate_negation_or_group()?;
         while self.try_consume_operator("&&") {
@@ -181,7 +181,7 @@ impl ConditionParser<'_> {
     fn compare_arithmetic_expressions(
         &mut self,
         lhs: &PartialText,
-        order: IntegerComparison,
+        comparison: IntegerComparison,
         rhs: &PartialText,
     ) -> ConditionResult {
         // `&&` or `||` may skip this comparison, so any variable that an operand assigns becomes unknown.
@@ -197,7 +197,7 @@ impl ConditionParser<'_> {
         let lhs = evaluate_arithmetic(lhs, self.variables, Dialect::Bash);
         let rhs = evaluate_arithmetic(rhs, self.variables, Dialect::Bash);
         match (lhs, rhs) {
-            (Some(lhs), Some(rhs)) => order.compare(lhs, rhs).into(),
+            (Some(lhs), Some(rhs)) => comparison.compare(lhs, rhs).into(),
             _ => ConditionResult::Unknown,
         }
     }

@@ -42,7 +42,7 @@ pub(crate) fn simulate_echo(arguments: &[PartialText], dialect: Dialect) -> Part
 #[derive(Debug, Default)]
 struct EchoOptions {
     count: usize,
-    /// True if some shell prints the options as ordinary arguments.
+    /// True if a shell that lacks these `echo` options, such as dash with `-e`, prints them as ordinary arguments.
     may_be_printed: bool,
     /// True if `echo` prints a trailing line break; `None` if the shells disagree.
     prints_newline: Option<bool>,
@@ -106,7 +106,8 @@ fn may_be_option(word: &PartialText) -> bool {
         }
         is_first = false;
     }
-    word.may_begin_with('-') && word.overall_shape() != TextShape::Token // A `Token` is a password, which is assumed not to be `-n`.
+    // A `Token` is a password, which is assumed not to be an option.
+    word.may_begin_with('-') && word.overall_shape() != TextShape::Token
 }
 
 /// Appends `text` to `output` and interprets its backslash escapes. Returns true if nothing may be appended afterwards,
@@ -155,7 +156,7 @@ pub(crate) fn append_unescaped_and_report_if_output_ends(
                 }
             }
             Symbol::Char(letter) => known.push(*letter),
-            // The unknown piece may contain a backslash.
+            // This unknown piece may contain a backslash escape, so all output from here on is unknown.
             Symbol::UnknownText(_) => {
                 output.push_str(&known);
                 output.push_text(&make_unknown_text(TextShape::Any, needs));

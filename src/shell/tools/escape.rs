@@ -90,7 +90,8 @@ fn parse_escape_of_plain_echo(letter: char, after_backslash: &[Symbol]) -> (Esca
     }
 }
 
-/// Returns the character for an escape that means the same in all shells, such as a tab for `\t`.
+/// Returns the character for an escape that means the same in all shells, such as a tab for `\t`; `None` for any other
+/// letter.
 fn decode_portable_escape(letter: char) -> Option<char> {
     Some(match letter {
         'a' => '\u{7}',
@@ -105,7 +106,8 @@ fn decode_portable_escape(letter: char) -> Option<char> {
     })
 }
 
-/// Parses a character code of up to `max_digits` digits, which begins after the first `prefix_length` symbols.
+/// Parses an escape with a character code of up to `max_digits` digits, which begins after the first `prefix_length`
+/// symbols. Returns its meaning and the number of symbols that it uses.
 fn parse_numeric_escape(
     after_backslash: &[Symbol],
     prefix_length: usize,
@@ -132,9 +134,9 @@ fn parse_numeric_escape(
     }
 }
 
-fn mark_escape_shell_dependent((escape, count): (Escape, usize)) -> (Escape, usize) {
+fn mark_escape_shell_dependent((escape, symbol_count): (Escape, usize)) -> (Escape, usize) {
     match escape {
-        Escape::RestUnknown => (Escape::RestUnknown, count),
-        _ => (Escape::ShellDependent(TextShape::Any), count),
+        Escape::RestUnknown => (Escape::RestUnknown, symbol_count),
+        _ => (Escape::ShellDependent(TextShape::Any), symbol_count),
     }
 }

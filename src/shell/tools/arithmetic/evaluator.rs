@@ -13,7 +13,7 @@ const MAX_STEPS: usize = 1 << 14;
 /// The value of an expression; `None` if it is unknown.
 type MaybeKnownNumber = Option<i64>;
 
-/// The effect of assignments in the current subexpression, which `&&`, `||` or `? :` may skip.
+/// The certainty with which assignments in the current subexpression run, given that `&&`, `||` or `? :` may skip it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum AssignmentEffect {
     Applied,
@@ -33,12 +33,13 @@ impl<'v> ArithmeticEvaluator<'v> {
         Self { variables, dialect, depth: 0, steps: 0 }
     }
 
-    /// Returns the value of `expression`; `None` if the expression is invalid or the shells disagree on it.
+    /// Returns the value of `expression`: `Some(None)` if it is an unknown number, and `None` if the expression is
+    /// invalid or the shells disagree on it.
     pub(super) fn evaluate(&mut self, expression: &str) -> Option<MaybeKnownNumber> {
         self.evaluate_with_effect(expression, AssignmentEffect::Applied)
     }
 
-    fn evaluate_with_effect(&mut self, expression: &str, effect: AssignmentEffect) -> Option<MaybeKnownNumber> {
+    fn evaluate_with_effect(&mut self, expression: &str, reachability: AssignmentEffect) -> Option<MaybeKnownNumber> {
         let tokens = tokenize_expression(expression, self.dialect)?;
         self.steps += tokens.len() + 1;
         if self.steps > MAX_STEPS {
@@ -50,14 +51,15 @@ impl<'v> ArithmeticEvaluator<'v> {
         if tokens.is_empty() {
             return (self.dialect == Dialect::Bash).then_some(Some(0));
         }
-        let mut reader = ArithmeticParser { evaluator: self, rest: &tokens, effect };
+        let mut reader = ArithmeticParser { evaluator: self, rest: &tokens, effect: reachability };
         let value = reader.evaluate_comma_list()?;
         reader.rest.is_empty().then_some(value)
     }
 
-    /// Returns the numeric value of the variable `name`; `None` if the value is invalid or the shells disagree on it.
-    fn read_variable_as_number(&mut self, name: &str, effect: AssignmentEffect) -> Option<MaybeKnownNumber> {
-        if effect == AssignmentEffect::Skipped {
+    /// Returns the numeric value of the variable `name`: `Some(None)` if it is unknown, and `None` if the value is
+    /// invalid or the shells disagree on it.
+    fn read_variable_as_number(&mut self, name: &str, reachability: AssignmentEffect) -> Option<MaybeKnownNumber> {
+        if reachability == AssignmentEffect::Skipped {
             return Some(None);
         }
         let text = match self.variables.get(name) {
@@ -78,7 +80,7 @@ impl<'v> ArithmeticEvaluator<'v> {
         if self.dialect == Dialect::Posix || known.len() > MAX_EXPRESSION_BYTES {
             return None;
         }
-        self.with_depth_limit(|evaluator| evaluator.evaluate_with_effect(known, effect))
+        self.with_depth_limit(|evaluator| evaluator.evaluate_with_effect(known, reachability))
     }
 
     fn with_depth_limit<T>(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
@@ -91,8 +93,8 @@ impl<'v> ArithmeticEvaluator<'v> {
         value
     }
 
-    fn assign_variable(&mut self, name: &str, value: MaybeKnownNumber, effect: AssignmentEffect) {
-        match effect {
+    fn assign_variable(&mut self, name: &str, value: MaybeKnownNumber, reachability: AssignmentEffect) {
+        match reachability {
             AssignmentEffect::Applied => self.variables.set(name, value),
             AssignmentEffect::MaybeApplied => self.variables.set(name, None),
             AssignmentEffect::Skipped => {}
@@ -136,7 +138,8 @@ struct ArithmeticParser<'r, 't, 'v> {
 }
 
 impl ArithmeticParser<'_, '_, '_> {
-    /// Evaluates comma-separated expressions, and returns the value of the last.
+    /// Evaluates comma-separated expressions, and returns the value of the last; `None` on an error, or for a comma
+    /// outside bash.
     fn evaluate_comma_list(&mut self) -> Option<MaybeKnownNumber> {
         let mut value = self.evaluate_assignment()?;
         while self.try_consume_operator(",") {
@@ -170,7 +173,7 @@ impl ArithmeticParser<'_, '_, '_> {
         self.evaluate_ternary()
     }
 
-    /// Evaluates `condition ? if_true : if_false`.
+    /// Evaluates `condition ? if_true : if_false`, or an expression without `?`; `None` on an error.
     fn evaluate_ternary(&mut self) -> Option<MaybeKnownNumber> {
         let condition = self.evaluate_binary_operators(0)?;
         if !self.try_consume_operator("?") {
@@ -193,7 +196,8 @@ impl ArithmeticParser<'_, '_, '_> {
         })
     }
 
-    /// Evaluates the binary operators of this precedence level and of all higher levels.
+    /// Evaluates the binary operators at index `precedence` of `OPERATORS_BY_PRECEDENCE` and all that bind tighter;
+    /// `None` on an error.
     fn evaluate_binary_operators(&mut self, precedence: usize) -> Option<MaybeKnownNumber> {
         let Some(operators) = OPERATORS_BY_PRECEDENCE.get(precedence) else { return self.evaluate_power() };
         let mut lhs = self.evaluate_binary_operators(precedence + 1)?;
@@ -217,7 +221,8 @@ impl ArithmeticParser<'_, '_, '_> {
         Some(lhs)
     }
 
-    /// Evaluates bash's `**`, which is right-associative.
+    /// Evaluates bash's `**`, which is right-associative, or an operand without it; `None` on an error, or for `**`
+    /// outside bash.
     fn evaluate_power(&mut self) -> Option<MaybeKnownNumber> {
         let base = self.evaluate_unary_operators()?;
         if !self.try_consume_operator("**") {
@@ -250,7 +255,7 @@ impl ArithmeticParser<'_, '_, '_> {
         })
     }
 
-    /// Evaluates bash's `++NAME` or `--NAME`, after the operator was consumed.
+    /// Evaluates bash's `++NAME` or `--NAME`, after the operator was consumed; `None` on an error or outside bash.
     fn evaluate_prefix_increment(&mut self, delta: i64) -> Option<MaybeKnownNumber> {
         let [ArithmeticToken::Name(name), rest @ ..] = self.rest else { return None };
         self.rest = rest;
@@ -312,7 +317,8 @@ impl ArithmeticParser<'_, '_, '_> {
         value
     }
 
-    /// Evaluates a subexpression that `&&`, `||` or `? :` may skip. `is_reached` is `None` if that is unknown.
+    /// Evaluates a subexpression that `&&`, `||` or `? :` may skip. `is_reached` is `None` if it is unknown whether the
+    /// shell skips it.
     fn evaluate_skippable_operand(
         &mut self,
         is_reached: Option<bool>,

@@ -56,7 +56,8 @@ fn split_off_number_token(text: &str, word_end: usize, dialect: Dialect) -> Opti
     Some((ArithmeticToken::Number(parse_integer_constant(word)?), after))
 }
 
-/// Parses an integer constant as all shells do: decimal, octal after `0`, or hexadecimal after `0x`.
+/// Parses an integer constant as all shells do: decimal, octal after `0`, or hexadecimal after `0x`; `None` if it is
+/// invalid or overflows.
 pub(super) fn parse_integer_constant(word: &str) -> Option<i64> {
     let (digits, base) = match word.as_bytes() {
         [b'0', b'x' | b'X', ..] => (word.get(2..)?, 16),

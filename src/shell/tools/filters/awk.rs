@@ -179,7 +179,8 @@ enum LineSelection {
     Yes,
     No,
     Unknown,
-    /// The result is unknown for this line and for all later lines.
+    /// It is unknown if the rule selects this line or any later line, because the line numbers are unknown from here
+    /// on.
     UnknownFromHere,
 }
 

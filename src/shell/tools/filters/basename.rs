@@ -33,8 +33,12 @@ fn operands_if_no_options(arguments: &[PartialText]) -> Option<&[PartialText]> {
     }
 }
 
-fn format_result_or_unknown_line(result: Option<PartialText>, path: &PartialText, needs: &Needs) -> PartialText {
-    let mut line = result.unwrap_or_else(|| make_unknown_text(shape_of_any_substring(path), needs));
+fn format_result_or_unknown_line(
+    known_part: Option<PartialText>,
+    whole_path: &PartialText,
+    needs: &Needs,
+) -> PartialText {
+    let mut line = known_part.unwrap_or_else(|| make_unknown_text(shape_of_any_substring(whole_path), needs));
     line.push_str("\n");
     line
 }
@@ -63,7 +67,7 @@ fn without_suffix(name: &PartialText, suffix: &str) -> Option<PartialText> {
 
 /// Returns the parent directory of `path`; `None` if an unknown piece may contain the last slash.
 fn find_parent_folder(path: &PartialText) -> Option<PartialText> {
-    // POSIX lets a leading `//` mean something other than `/`.
+    // POSIX lets a leading `//` mean something other than `/`, so the parent of such a path is unknown.
     if path.known_prefix().starts_with("//") {
         return None;
     }

@@ -80,7 +80,8 @@ fn parse_delimiter(delimiter: &str) -> Option<char> {
     letters.next().is_none().then_some(letter)
 }
 
-/// Returns the shape of the output of `cut` for a `line` that may stand for no line or for several.
+/// Returns the characters that the output of `cut` can contain, for a `line` whose unknown text may be empty or span
+/// several lines.
 fn output_shape_for_uncertain_line(line: &TextLine) -> TextShape {
     if has_at_most_one_line(&line.text) { TextShape::Ended } else { TextShape::Any }
 }
@@ -127,7 +128,8 @@ fn append_selected_fields(output: &mut PartialText, line: &TextLine, selection: 
         return;
     }
     if ranges.len() > 1 && fields.is_complete && ranges.iter().any(|(first, _)| *first > fields.fields.len()) {
-        // busybox prints a delimiter before a selected field that the line lacks.
+        // busybox prints a delimiter before a selected field that the line lacks, so the output depends on the version
+        // of `cut`.
         output.push_text(&make_unknown_text(line.text.overall_shape().max(TextShape::Line), needs));
         output.push_str("\n");
         return;

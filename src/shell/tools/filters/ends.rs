@@ -18,9 +18,9 @@ pub(super) fn find_input_file_indices(program: &str, arguments: &[PartialText]) 
 
 /// The number of lines or bytes that `head` or `tail` prints.
 enum PrintCount {
-    /// `head` prints this many from the start, and `tail` from the end.
+    /// The number of lines or bytes that `head` prints from the start, or `tail` from the end.
     Count(usize),
-    /// All but this many are printed: 1 for `head -n -1`, and 2 for `tail -n +3`.
+    /// The number of lines or bytes that are left out: 1 for `head -n -1`, and 2 for `tail -n +3`.
     AllBut(usize),
 }
 

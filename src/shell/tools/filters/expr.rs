@@ -27,7 +27,7 @@ struct ExprParser<'w> {
 }
 
 impl ExprParser<'_> {
-    /// Evaluates `a | b`.
+    /// Evaluates `a | b` of `expr`, which gives `a` unless it is empty or zero; `None` if the result is unknown.
     fn evaluate_or(&mut self) -> Option<String> {
         let mut value = self.evaluate_and()?;
         while self.try_consume_operator("|") {
@@ -43,7 +43,8 @@ impl ExprParser<'_> {
         Some(value)
     }
 
-    /// Evaluates `a & b`.
+    /// Evaluates `a & b` of `expr`, which gives `a` if neither operand is empty or zero; `None` if the result is
+    /// unknown.
     fn evaluate_and(&mut self) -> Option<String> {
         let mut value = self.evaluate_comparison()?;
         while self.try_consume_operator("&") {
@@ -102,7 +103,7 @@ impl ExprParser<'_> {
         Some(lhs)
     }
 
-    /// Evaluates `string : regex`.
+    /// Evaluates the regex match `string : regex` of `expr`; `None` if the result is unknown.
     fn evaluate_regex_match(&mut self) -> Option<String> {
         let mut lhs = self.evaluate_primary_expression()?;
         while self.try_consume_operator(":") {
@@ -163,8 +164,8 @@ fn is_empty_or_zero(value: &str) -> Option<bool> {
     }
 }
 
-/// Matches `expression` at the start of `string`, as the `:` of `expr` does. Returns the first group, or the length of
-/// the match if there is no group.
+/// Matches the regex `expression` at the start of `string`, as the `:` of `expr` does. Returns the first group, or the
+/// length of the match if there is no group; `None` if the result is unknown.
 fn first_group_or_match_length(string: &str, expression: &str) -> Option<String> {
     if expression.starts_with(['^', '*']) || !string.is_ascii() {
         return None;

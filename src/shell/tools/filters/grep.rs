@@ -8,10 +8,11 @@ use crate::shell::tools::lines::{TextLine, split_into_lines};
 use crate::shell::tools::regex::{Regex, RegexSearchResult, RegexSyntax};
 use crate::shell::tools::unseen::{MAX_OUTPUT, make_unknown_text};
 
-/// The maximum number of patterns in one call of `grep`.
+/// The maximum number of patterns in one call of `grep`. With more, the output is unknown.
 const MAX_PATTERNS: usize = 64;
 
-/// The maximum number of times that `grep -o` may scan each byte of a line, on average.
+/// The maximum number of times that the simulated `grep -o` may scan each byte of a line, on average, before its output
+/// becomes unknown.
 const MAX_SCANS_PER_BYTE: usize = 8;
 
 fn parse_options_and_patterns(arguments: &[PartialText]) -> Option<(FilterOptions, Vec<PartialText>)> {
@@ -157,7 +158,7 @@ struct GrepRun<'g> {
     processed_bytes: usize,
     /// The number of lines that are certainly selected.
     selected_count: usize,
-    /// True if, for some line, it is unknown if `grep` selects it.
+    /// True if `grep` may or may not select at least one line, depending on unknown text.
     has_undecided_line: bool,
 }
 

@@ -60,7 +60,8 @@ impl FilterOptions {
         Some(options)
     }
 
-    /// Parses the option letters in `word`, such as `-vn`, and returns the position of the last option's value.
+    /// Records the option letters in `word`, such as `-vn`, and returns which word has the last option's value; `None`
+    /// if a letter is unsupported or unknown.
     fn parse_option_word(
         &mut self,
         word: &PartialText,
@@ -90,7 +91,7 @@ impl FilterOptions {
         self.letters.iter().any(|(given, _)| *given == letter)
     }
 
-    /// Returns the value of the option `letter`; the last value if the option is repeated.
+    /// Returns the value of the option `letter`, the last one if the option is repeated; `None` if it is not given.
     pub(super) fn option_value(&self, letter: char) -> Option<&PartialText> {
         self.letters.iter().rev().find(|(given, _)| *given == letter).map(|(_, value)| value)
     }

@@ -31,7 +31,7 @@ pub(super) fn simulate_seq(arguments: &[PartialText]) -> Option<CommandOutput> {
     format_sequence(first, step, last, separator).map(CommandOutput::success)
 }
 
-/// Parses a number that has no leading zeros and no sign, which `seq` could read as an option.
+/// Parses a number of up to 15 digits; `None` if it has leading zeros, or a sign, which `seq` could read as an option.
 fn parse_number(word: &str) -> Option<i64> {
     let is_plain = is_unsigned_integer(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
     if is_plain { word.parse().ok() } else { None }

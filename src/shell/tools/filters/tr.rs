@@ -222,7 +222,7 @@ fn consume_char_or_escape(rest: &mut &str) -> Option<char> {
     Some(letter)
 }
 
-/// Parses and consumes an octal escape, such as `\012`.
+/// Parses an octal escape, such as `\012`, and advances `rest` past it; `None` if it is invalid or not ASCII.
 fn consume_octal_escape(rest: &mut &str) -> Option<char> {
     let digits = rest.get(1..4)?;
     let code = u32::from_str_radix(digits, 8).ok()?;

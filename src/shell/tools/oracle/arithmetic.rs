@@ -122,8 +122,8 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
     Some(value.is_some())
 }
 
-fn variable_values(plain: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
-    prop::collection::vec(arbitrary_known_text(plain, 1), 2)
+fn variable_values(candidates: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
+    prop::collection::vec(arbitrary_known_text(candidates, 1), 2)
 }
 
 #[test]

@@ -14,19 +14,19 @@ const LINES: &[&str] = &[
     "12", "é",
 ];
 
-fn compare_with_real(name: &str, arguments: &[TextSample], input: &TextSample) -> Option<bool> {
-    let filtered = filters::run_filter(name, &partial_texts(arguments), &input.text)?;
-    for real in run_system_and_busybox_tool(name, &real_values(arguments), &input.real) {
-        assert_output_possible(&filtered.output, &real, &(name, arguments, input));
-        assert_status_possible(filtered.status, &real, &(name, arguments, input));
+fn compare_with_real(program: &str, arguments: &[TextSample], input: &TextSample) -> Option<bool> {
+    let filtered = filters::run_filter(program, &partial_texts(arguments), &input.text)?;
+    for real in run_system_and_busybox_tool(program, &real_values(arguments), &input.real) {
+        assert_output_possible(&filtered.output, &real, &(program, arguments, input));
+        assert_status_possible(filtered.status, &real, &(program, arguments, input));
     }
     let is_known = input.is_known() && arguments.iter().all(TextSample::is_known);
     is_known.then(|| filtered.output.as_known_str().is_some())
 }
 
-fn compare_literal_call(name: &str, words: &[&str], input: &TextSample) -> Option<bool> {
+fn compare_literal_call(program: &str, words: &[&str], input: &TextSample) -> Option<bool> {
     let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
-    compare_with_real(name, &arguments, input)
+    compare_with_real(program, &arguments, input)
 }
 
 #[test]

@@ -47,8 +47,9 @@ const PRINTED: &[&str] = &[
     "1e3",
 ];
 
-/// Compares the simulated `echo` with the real shells. Samples with a backslash in an unknown piece are skipped,
-/// because the simulation assumes there is none.
+/// Asserts that the simulated `echo` agrees with the real shells, and returns true if its output is known. Returns
+/// `None` for a sample with unknown pieces. One with a backslash in such a piece is not compared, because the
+/// simulation assumes that there is none.
 fn compare_echo_with_shells(words: &[TextSample], dialect: Dialect) -> Option<bool> {
     if words.iter().any(TextSample::has_backslash_in_unknown_piece) {
         return None;

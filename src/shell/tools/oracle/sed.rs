@@ -84,7 +84,7 @@ fn arbitrary_command(is_extended: bool) -> impl Strategy<Value = String> {
 const LINES: &[&str] =
     &["a", "b", "c", "x", " ", "1", "-", ".", "#", "port", "ab", "\n", "\n", "aab", "[", "\\", "&", "A"];
 
-/// A call of `sed`: its flags `-E` and `-n`, its commands and its input.
+/// A test case for `sed`: true for `-E`, true for `-n`, the commands, and the input.
 type SedCase = (bool, bool, Vec<String>, TextSample);
 
 fn arbitrary_call(lines: &'static [&'static str]) -> impl Strategy<Value = SedCase> {
@@ -136,7 +136,8 @@ fn sed_parsing_agrees_with_real_tools() {
     });
 }
 
-/// Runs a real `sed` on a temporary file that contains `content`, and returns the file's content afterwards.
+/// Runs a real `sed` on a temporary file that contains `content`, and returns the file's content afterwards; `None` if
+/// the tool is not installed or the file can't be used.
 fn edit_with_real_sed(tool: &[&str], words: &[&str], content: &str) -> Option<String> {
     let folder =
         std::env::temp_dir().join(format!("sed-oracle-{}-{:?}", std::process::id(), std::thread::current().id()));

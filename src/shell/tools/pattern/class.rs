@@ -31,7 +31,7 @@ impl BracketExpression {
 /// Ranges of characters, each given by its first and last character.
 type Ranges = &'static [(char, char)];
 
-/// Returns the ASCII ranges of a POSIX character class, such as `alpha`, in the C locale.
+/// Returns the ASCII ranges of a POSIX character class, such as `alpha`, in the C locale; `None` for an invalid name.
 pub(crate) fn posix_class_ranges(class_name: &str) -> Option<Ranges> {
     Some(match class_name {
         "alpha" => &[('a', 'z'), ('A', 'Z')],
@@ -82,7 +82,8 @@ pub(super) fn parse_bracket_expression(
     }
 }
 
-/// Parses the rest of a character class after `[:`, such as `alpha:]`.
+/// Parses the rest of a character class after `[:`, such as `alpha:]`. Returns its ranges and the remaining characters;
+/// `None` if it is invalid.
 fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(Ranges, &[PatternChar])> {
     let mut name = String::new();
     while let [PatternChar::Bare(letter @ 'a'..='z'), rest @ ..] = letters {
@@ -93,7 +94,8 @@ fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(Ranges, &[PatternCh
     Some((posix_class_ranges(&name)?, rest))
 }
 
-/// Parses a single character or a range, such as `a-z`, in a bracket expression.
+/// Parses a single character or a range, such as `a-z`, in a bracket expression. Returns its first and last character,
+/// and the remaining characters; `None` if it is unknown or unsupported.
 fn parse_char_or_range(letters: &[PatternChar], is_first: bool) -> Option<((char, char), &[PatternChar])> {
     let (first, rest) = letters.split_first()?;
     let first = as_literal_set_member(*first, is_first)?;

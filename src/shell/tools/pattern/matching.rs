@@ -4,10 +4,12 @@ use super::items::{Pattern, PatternItem};
 use crate::shell::text::{PartialText, TextShape};
 use crate::shell::tools::symbols::{Symbol, split_into_symbols};
 
-/// The maximum cost of one match: the number of pattern items times the number of characters.
+/// The maximum cost of matching a glob pattern, as the number of pattern items times the number of characters. A
+/// costlier match has an unknown result.
 const MAX_STEPS: usize = 1 << 18;
 
-/// The work charged to the budget for comparing one pattern item with one character, under both `Must` and `May`.
+/// The work charged to the budget for comparing one pattern item with one character. It covers both passes of a match:
+/// for a certain match and for a possible one.
 const WORK_PER_ITEM_AND_CHAR: usize = 8;
 
 /// The kind of match to look for if the text or the pattern has unknown pieces.
@@ -102,7 +104,7 @@ impl<'p> MatchState<'p> {
     /// Advances the match by one character. `item_matches` returns true for the items that match the character; `*`
     /// matches any.
     fn advance_by_char(&mut self, item_matches: impl Fn(&PatternItem) -> bool) {
-        // This is true if the previous state was matched before the current character.
+        // True if the items before the previous one matched the text before the current character.
         let mut was_previous_matched = false;
         let items = std::iter::once(None).chain(self.items.iter().map(Some));
         for ((state, next_item), previous_item) in
@@ -121,8 +123,8 @@ impl<'p> MatchState<'p> {
         self.skip_items_matching_empty();
     }
 
-    /// Advances the match by any number of unknown characters of `shape`. Even a `Word` is treated as possibly empty,
-    /// which only allows more matches.
+    /// Advances the match by any number of unknown characters of `shape`. Even a shape that is never empty is treated
+    /// as possibly empty, which only allows more matches.
     fn advance_by_unknown_chars(&mut self, shape: TextShape) {
         let mut is_matched = false;
         for (state, item) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])) {
