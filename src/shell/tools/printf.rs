@@ -11,18 +11,18 @@ use crate::shell::tools::unseen::{
     MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large,
 };
 
-/// The largest field width and precision that are supported.
+/// The largest field width or precision, as in `%256s`, for which the output of `printf` is computed.
 const MAX_WIDTH: usize = 256;
 
 /// Returns the output and exit status of `printf` with the arguments `words`. With bash's `-v`, the result is unknown.
-pub(crate) fn evaluate_printf(words: &[PartialText], dialect: Dialect) -> CommandOutput {
-    let needs = find_first_missing_input(words, &Needs::answer("what `printf` prints"));
-    let words = match words {
+pub(crate) fn evaluate_printf(printf_arguments: &[PartialText], dialect: Dialect) -> CommandOutput {
+    let needs = find_first_missing_input(printf_arguments, &Needs::answer("what `printf` prints"));
+    let printf_arguments = match printf_arguments {
         [first, rest @ ..] if first.as_known_str() == Some("--") => rest,
         [first, ..] if first.may_begin_with('-') => return CommandOutput::unknown(&needs),
-        _ => words,
+        _ => printf_arguments,
     };
-    let Some((format, arguments)) = words.split_first() else { return CommandOutput::failure() };
+    let Some((format, arguments)) = printf_arguments.split_first() else { return CommandOutput::failure() };
     let symbols = split_into_symbols(format);
     let mut printer = PrintfState {
         arguments,
@@ -51,7 +51,7 @@ struct PrintfState<'w> {
     needs: Needs,
     output: PartialText,
     status: Option<bool>,
-    /// True if printing has stopped, or if all further output is unknown.
+    /// True if `printf` prints nothing more, as after `\c`, or if all of its further output is unknown.
     is_stopped: bool,
 }
 
@@ -85,12 +85,14 @@ impl<'w> PrintfState<'w> {
         after
     }
 
-    fn print_backslash_escape<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
-        let (escape, count) = parse_escape_with_length(format, EscapeContext::PrintfFormat, self.dialect);
+    fn print_backslash_escape<'s>(&mut self, format_after_backslash: &'s [Symbol]) -> &'s [Symbol] {
+        let (escape, count) =
+            parse_escape_with_length(format_after_backslash, EscapeContext::PrintfFormat, self.dialect);
         match escape {
             Escape::Char(character) => self.output.push_str(character.encode_utf8(&mut [0; 4])),
             Escape::Literal => {
-                let sequence: String = format.iter().take(count).filter_map(Symbol::known_char).collect();
+                let sequence: String =
+                    format_after_backslash.iter().take(count).filter_map(Symbol::known_char).collect();
                 self.output.push_str("\\");
                 self.output.push_str(&sequence);
             }
@@ -100,15 +102,15 @@ impl<'w> PrintfState<'w> {
             }
             Escape::Stop | Escape::RestUnknown => return self.stop_with_unknown_output(),
         }
-        format.get(count..).unwrap_or_default()
+        format_after_backslash.get(count..).unwrap_or_default()
     }
 
-    fn print_percent_conversion<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
-        if let [Symbol::Char('%'), rest @ ..] = format {
+    fn print_percent_conversion<'s>(&mut self, format_after_percent: &'s [Symbol]) -> &'s [Symbol] {
+        if let [Symbol::Char('%'), rest @ ..] = format_after_percent {
             self.output.push_str("%");
             return rest;
         }
-        let Some((conversion, rest)) = ConversionSpec::parse_after_percent(format) else {
+        let Some((conversion, rest)) = ConversionSpec::parse_after_percent(format_after_percent) else {
             return self.stop_with_unknown_output();
         };
         let (argument, remaining_arguments) = match self.arguments.split_first() {
@@ -192,7 +194,8 @@ impl<'w> PrintfState<'w> {
         self.output.push_text(&make_unknown_text(TextShape::Line, &self.needs));
     }
 
-    /// Makes the remaining output and the exit status unknown, and stops printing. Returns an empty format.
+    /// Makes the remaining output and the exit status of `printf` unknown, and stops printing. Returns an empty slice
+    /// as the rest of the format string.
     fn stop_with_unknown_output<'s>(&mut self) -> &'s [Symbol] {
         self.output.push_text(&make_unknown_text(TextShape::Any, &self.needs));
         self.status = None;
@@ -205,7 +208,8 @@ fn is_literal_format_char(symbol: &Symbol) -> bool {
     matches!(symbol, Symbol::Char(character) if !matches!(character, '%' | '\\'))
 }
 
-/// Parses an integer as all shells do: decimal, octal after `0`, or hexadecimal after `0x`.
+/// Parses a numeric argument of `printf` as all shells do: decimal, octal after `0`, or hexadecimal after `0x`; `None`
+/// for any other form.
 fn parse_integer_argument(word: &str) -> Option<i64> {
     let (is_negative, digits) = word.strip_prefix('-').map_or((false, word), |digits| (true, digits));
     let (digits, base) = match digits.as_bytes() {
@@ -224,7 +228,7 @@ fn parse_integer_argument(word: &str) -> Option<i64> {
 struct ConversionSpec {
     is_left_aligned: bool,
     is_zero_padded: bool,
-    /// The prefix of a non-negative number.
+    /// The text that `printf` puts before a non-negative number: `+`, a space or the empty string.
     sign: &'static str,
     width: usize,
     precision: Option<usize>,
@@ -294,7 +298,8 @@ impl ConversionSpec {
     }
 }
 
-/// Parses a width or precision, which is 0 if there are no digits; `None` if it exceeds [`MAX_WIDTH`].
+/// Parses the leading digits as a `printf` width or precision (0 if there are none), and returns the number with the
+/// remaining symbols; `None` if the number exceeds [`MAX_WIDTH`].
 fn parse_width_or_precision(symbols: &[Symbol]) -> Option<(usize, &[Symbol])> {
     let mut width = 0_usize;
     let mut rest = symbols;

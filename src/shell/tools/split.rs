@@ -13,19 +13,19 @@ pub(crate) struct SplitField {
 }
 
 /// Splits a shell word into fields; `None` if the number of fields depends on unknown text or on the shell.
-pub(crate) fn split_into_fields(fragments: &[ExpandedWordPart], ifs: &str) -> Option<Vec<SplitField>> {
+pub(crate) fn split_into_fields(word_parts: &[ExpandedWordPart], ifs: &str) -> Option<Vec<SplitField>> {
     let has_delimiter = ifs.contains(|character: char| !character.is_ascii_whitespace());
-    let expanded = fragments.iter().filter(|fragment| fragment.is_expanded && !fragment.is_quoted).count();
+    let expanded = word_parts.iter().filter(|word_part| word_part.is_expanded && !word_part.is_quoted).count();
     // Shells disagree about a non-whitespace delimiter if the word has several unquoted expansions.
     if !ifs.is_ascii() || (has_delimiter && expanded > 1) {
         return None;
     }
     let mut splitter = IfsSplitter { ifs, fields: Vec::new(), current: None, is_after_whitespace: false };
-    for fragment in fragments {
-        if fragment.is_quoted || !fragment.is_expanded {
-            splitter.append_without_splitting(fragment);
+    for word_part in word_parts {
+        if word_part.is_quoted || !word_part.is_expanded {
+            splitter.append_without_splitting(word_part);
         } else {
-            splitter.split_expansion(&fragment.text)?;
+            splitter.split_expansion(&word_part.text)?;
         }
     }
     splitter.finish_current_field()?;
@@ -36,7 +36,8 @@ struct IfsSplitter<'i> {
     ifs: &'i str,
     fields: Vec<SplitField>,
     current: Option<PartialField>,
-    /// True if whitespace has just ended a field. A delimiter that follows then does not create an empty field.
+    /// True if `IFS` whitespace has just ended a field. A non-whitespace delimiter that follows then does not create an
+    /// empty field.
     is_after_whitespace: bool,
 }
 
@@ -50,16 +51,16 @@ struct PartialField {
 }
 
 impl IfsSplitter<'_> {
-    fn append_without_splitting(&mut self, fragment: &ExpandedWordPart) {
-        if fragment.text.is_empty() && !fragment.is_quoted {
+    fn append_without_splitting(&mut self, word_part: &ExpandedWordPart) {
+        if word_part.text.is_empty() && !word_part.is_quoted {
             return;
         }
         self.is_after_whitespace = false;
         let current = self.current.get_or_insert_default();
-        current.is_quoted |= fragment.is_quoted;
+        current.is_quoted |= word_part.is_quoted;
         current.may_be_glob |=
-            !fragment.is_quoted && "*?[".chars().any(|character| fragment.text.may_contain(character));
-        current.text.push_text(&fragment.text);
+            !word_part.is_quoted && "*?[".chars().any(|character| word_part.text.may_contain(character));
+        current.text.push_text(&word_part.text);
     }
 
     fn split_expansion(&mut self, text: &PartialText) -> Option<()> {

@@ -143,19 +143,19 @@ impl PartialText {
 
 /// Advances a match against `candidate` by one known character. Both `ends` and the result flag the positions in
 /// `candidate` at which the match so far may end.
-fn advance_match_over_char(ends: &[bool], candidate: &[char], expected: char) -> Vec<bool> {
+fn advance_match_over_char(match_end_flags: &[bool], candidate: &[char], expected: char) -> Vec<bool> {
     let mut after = vec![false];
-    after.extend(ends.iter().zip(candidate).map(|(end, character)| *end && *character == expected));
+    after.extend(match_end_flags.iter().zip(candidate).map(|(end, character)| *end && *character == expected));
     after
 }
 
 /// Advances a match against `candidate` by one unknown piece. Both `ends` and the result flag the positions in
 /// `candidate` at which the match so far may end.
-fn advance_match_over_unknown_text(ends: &[bool], candidate: &[char], shape: TextShape) -> Vec<bool> {
+fn advance_match_over_unknown_text(match_end_flags: &[bool], candidate: &[char], shape: TextShape) -> Vec<bool> {
     let may_be_empty = shape > TextShape::Token;
-    let mut after = vec![may_be_empty && ends.first().copied().unwrap_or_default()];
+    let mut after = vec![may_be_empty && match_end_flags.first().copied().unwrap_or_default()];
     let mut inside = false;
-    for ((before, character), here) in ends.iter().zip(candidate).zip(ends.iter().skip(1)) {
+    for ((before, character), here) in match_end_flags.iter().zip(candidate).zip(match_end_flags.iter().skip(1)) {
         inside = (inside && shape.may_contain(*character)) || (*before && shape.may_begin_with(*character));
         after.push(inside || (may_be_empty && *here));
     }

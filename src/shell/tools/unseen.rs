@@ -19,13 +19,14 @@ pub(crate) fn find_first_missing_input<'t>(
     fallback.clone()
 }
 
-/// Creates a text of which only the shape is known. Callers never put known text into `needs`.
+/// Creates an unknown text whose possible characters are given by `shape`. `needs` names the missing input, and must
+/// never contain a part of the known text.
 pub(crate) fn make_unknown_text(shape: TextShape, needs: &Needs) -> PartialText {
     UnknownPiece::new(shape, needs.clone()).into()
 }
 
-/// Returns the shape of an arbitrary substring of `text`. A substring may be empty or begin with a dash, so it is never
-/// a `Shape::Word`.
+/// Returns a shape (a class of possible characters) that fits every substring of `text`. A substring may be empty or
+/// begin with a dash, so the result is never `TextShape::Word`.
 pub(crate) fn shape_of_any_substring(text: &PartialText) -> TextShape {
     text.overall_shape().max(TextShape::Field)
 }

@@ -21,43 +21,43 @@ use items::PatternItem;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ExpandedWordPart {
     pub(crate) text: PartialText,
-    /// True if the fragment was quoted or escaped with a backslash.
+    /// True if this part of the shell word was quoted or escaped with a backslash.
     pub(crate) is_quoted: bool,
-    /// True if the fragment is the result of a parameter expansion, a command substitution or an arithmetic expansion.
+    /// True if this part of the shell word comes from an unquoted `$variable`, `$(command)` or `$((arithmetic))`.
     pub(crate) is_expanded: bool,
 }
 
 impl ExpandedWordPart {
-    /// Creates a fragment for unquoted literal text of the script.
+    /// Creates a part of a shell word for unquoted literal text of the script.
     pub(crate) fn from_unquoted_literal(text: impl Into<PartialText>) -> Self {
         Self { text: text.into(), is_quoted: false, is_expanded: false }
     }
 
-    /// Creates a fragment for quoted text, which may be a literal or the result of an expansion.
+    /// Creates a part of a shell word for quoted text, which may be a literal or the result of an expansion.
     pub(crate) fn from_quoted_text(text: impl Into<PartialText>) -> Self {
         Self { text: text.into(), is_quoted: true, is_expanded: false }
     }
 
-    /// Creates a fragment for the result of an unquoted expansion.
+    /// Creates a part of a shell word for the result of an unquoted expansion.
     pub(crate) fn from_unquoted_expansion(text: impl Into<PartialText>) -> Self {
         Self { text: text.into(), is_quoted: false, is_expanded: true }
     }
 }
 
-/// Concatenates the fragments of a shell word into one text.
-pub(crate) fn join_fragments(fragments: &[ExpandedWordPart]) -> PartialText {
+/// Concatenates the parts of a shell word into one text.
+pub(crate) fn join_fragments(word_parts: &[ExpandedWordPart]) -> PartialText {
     let mut text = PartialText::default();
-    for fragment in fragments {
-        text.push_text(&fragment.text);
+    for word_part in word_parts {
+        text.push_text(&word_part.text);
     }
     text
 }
 
 impl Pattern {
-    /// Parses the fragments of a shell word as a glob pattern. A pattern that can't be parsed becomes an unknown
-    /// pattern.
-    pub(crate) fn new(fragments: &[ExpandedWordPart], dialect: Dialect) -> Self {
-        let items = list_pattern_characters(fragments).and_then(|letters| parse_pattern_items(&letters, dialect));
+    /// Parses the parts of a shell word as a glob pattern. A pattern that can't be parsed matches like unknown text.
+    pub(crate) fn new(word_parts: &[ExpandedWordPart], dialect: Dialect) -> Self {
+        let items =
+            list_pattern_characters(word_parts).and_then(|pattern_chars| parse_pattern_items(&pattern_chars, dialect));
         Self { items: items.unwrap_or_else(|| vec![PatternItem::Unknown(TextShape::Any)]) }
     }
 
@@ -78,27 +78,29 @@ impl Pattern {
 }
 
 /// Lists the characters of a pattern; `None` if unknown, unquoted text could change the meaning of adjacent characters.
-fn list_pattern_characters(fragments: &[ExpandedWordPart]) -> Option<Vec<PatternChar>> {
-    let mut letters = Vec::new();
-    for fragment in fragments {
-        for piece in fragment.text.pieces() {
+fn list_pattern_characters(word_parts: &[ExpandedWordPart]) -> Option<Vec<PatternChar>> {
+    let mut pattern_chars = Vec::new();
+    for word_part in word_parts {
+        for piece in word_part.text.pieces() {
             match piece {
-                TextPiece::Known(known) if fragment.is_quoted => letters.extend(known.chars().map(PatternChar::Quoted)),
-                TextPiece::Known(known) => letters.extend(known.chars().map(PatternChar::Bare)),
-                TextPiece::Unknown(unknown) if fragment.is_quoted || unknown.shape == TextShape::Word => {
-                    letters.push(PatternChar::Unknown(unknown.shape));
+                TextPiece::Known(known) if word_part.is_quoted => {
+                    pattern_chars.extend(known.chars().map(PatternChar::Quoted))
+                }
+                TextPiece::Known(known) => pattern_chars.extend(known.chars().map(PatternChar::Bare)),
+                TextPiece::Unknown(unknown) if word_part.is_quoted || unknown.shape == TextShape::Word => {
+                    pattern_chars.push(PatternChar::Unknown(unknown.shape));
                 }
                 TextPiece::Unknown(_) => return None,
             }
         }
     }
-    Some(letters)
+    Some(pattern_chars)
 }
 
-fn parse_pattern_items(mut letters: &[PatternChar], dialect: Dialect) -> Option<Vec<PatternItem>> {
+fn parse_pattern_items(mut pattern_chars: &[PatternChar], dialect: Dialect) -> Option<Vec<PatternItem>> {
     let mut items: Vec<PatternItem> = Vec::new();
-    while let Some((letter, rest)) = letters.split_first() {
-        letters = rest;
+    while let Some((letter, rest)) = pattern_chars.split_first() {
+        pattern_chars = rest;
         let item = match letter {
             PatternChar::Unknown(shape) => PatternItem::Unknown(*shape),
             PatternChar::Bare('\\') => return None,
@@ -109,7 +111,7 @@ fn parse_pattern_items(mut letters: &[PatternChar], dialect: Dialect) -> Option<
             PatternChar::Bare('*') => PatternItem::AnyString,
             PatternChar::Bare('[') => {
                 let (class, after_class) = class::parse_bracket_expression(rest, dialect)?;
-                letters = after_class;
+                pattern_chars = after_class;
                 PatternItem::Class(class)
             }
             PatternChar::Bare(letter) | PatternChar::Quoted(letter) => PatternItem::Char(*letter),

@@ -10,7 +10,7 @@ use crate::shell::tools::unseen::{
     MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large, shape_of_any_substring,
 };
 
-/// The limit on the work of replacing all matches, counted as pattern items times characters read.
+/// The limit on the work of one `${x//pattern/with}`, counted as glob pattern items times characters read.
 const MAX_STEPS: usize = 1 << 17;
 
 /// The end of a text from which a match is removed.
@@ -44,12 +44,12 @@ impl Pattern {
     pub(crate) fn remove_prefix_or_suffix(
         &self,
         text: &PartialText,
-        end: RemovalSide,
+        side: RemovalSide,
         length: MatchLength,
     ) -> PartialText {
         let mut symbols = split_into_symbols(text);
         let mut items = self.items.clone();
-        if end == RemovalSide::Suffix {
+        if side == RemovalSide::Suffix {
             symbols.reverse();
             items.reverse();
         }
@@ -64,7 +64,7 @@ impl Pattern {
                 shape_of_any_substring(text),
                 &find_first_missing_input([text], &Needs::answer("what a pattern matches")),
             ),
-            PrefixMatch::Length(count) => match end {
+            PrefixMatch::Length(count) => match side {
                 RemovalSide::Prefix => join_symbols(symbols.iter().skip(count)),
                 RemovalSide::Suffix => join_symbols(symbols.iter().skip(count).rev()),
             },
@@ -76,7 +76,7 @@ impl Pattern {
     pub(crate) fn replace_matches(
         &self,
         text: &PartialText,
-        place: ReplaceScope,
+        scope: ReplaceScope,
         replacement: &PartialText,
     ) -> PartialText {
         let needs = find_first_missing_input([text, replacement], &Needs::answer("what a pattern matches"));
@@ -84,17 +84,17 @@ impl Pattern {
             // Since bash 5.2, an `&` in the replacement stands for the matched text.
             _ if replacement.may_contain('&') || replacement.may_contain('\\') => None,
             (_, Some(literal)) if literal.is_empty() => None,
-            // Bound the total size of the result: the text may have hundreds of known pieces.
+            // Give up if the result could exceed `MAX_OUTPUT`: each of hundreds of known pieces may get replacements.
             (None, _)
-                if place == ReplaceScope::All
+                if scope == ReplaceScope::All
                     && text.size_in_bytes().saturating_mul(replacement.size_in_bytes()) > MAX_OUTPUT =>
             {
                 None
             }
-            (Some(_), Some(literal)) => Some(replace_literal_in_known_pieces(&literal, text, place, replacement)),
-            (Some(known), _) => self.replace_in_known_text(known, place, replacement),
-            (_, Some(literal)) if self.can_match_only_known_pieces(text, place) => {
-                Some(replace_literal_in_known_pieces(&literal, text, place, replacement))
+            (Some(_), Some(literal)) => Some(replace_literal_in_known_pieces(&literal, text, scope, replacement)),
+            (Some(known), _) => self.replace_in_known_text(known, scope, replacement),
+            (_, Some(literal)) if self.can_match_only_known_pieces(text, scope) => {
+                Some(replace_literal_in_known_pieces(&literal, text, scope, replacement))
             }
             _ => None,
         };
@@ -110,52 +110,52 @@ impl Pattern {
         )
     }
 
-    /// Returns true if the pattern is a literal that can only match inside the known pieces of `text`. No unknown piece
-    /// may contain a character of the pattern, and no possibly empty unknown piece may lie inside or at the start of a
-    /// match.
-    fn can_match_only_known_pieces(&self, text: &PartialText, place: ReplaceScope) -> bool {
+    /// Returns true if this glob pattern has no wildcard and none of its matches can overlap an unknown piece of
+    /// `text`. For that, no unknown piece may contain a character of the pattern, and no possibly empty unknown piece
+    /// may lie inside or at the start of a match.
+    fn can_match_only_known_pieces(&self, text: &PartialText, scope: ReplaceScope) -> bool {
         text.pieces().iter().all(|piece| match piece {
-            TextPiece::Unknown(unknown) => self.cannot_match_unknown_text(unknown.shape, place),
+            TextPiece::Unknown(unknown) => self.cannot_match_unknown_text(unknown.shape, scope),
             TextPiece::Known(_) => true,
         })
     }
 
-    fn cannot_match_unknown_text(&self, shape: TextShape, place: ReplaceScope) -> bool {
+    fn cannot_match_unknown_text(&self, shape: TextShape, scope: ReplaceScope) -> bool {
         let is_outside = self
             .items
             .iter()
             .all(|item| matches!(item, PatternItem::Char(character) if !shape.may_contain(*character)));
-        let is_allowed_there = matches!(place, ReplaceScope::First | ReplaceScope::All) && self.items.len() == 1;
+        let is_allowed_there = matches!(scope, ReplaceScope::First | ReplaceScope::All) && self.items.len() == 1;
         is_outside && (shape == TextShape::Word || is_allowed_there)
     }
 
-    fn replace_in_known_text(&self, text: &str, place: ReplaceScope, replacement: &PartialText) -> Option<PartialText> {
+    fn replace_in_known_text(&self, text: &str, scope: ReplaceScope, replacement: &PartialText) -> Option<PartialText> {
         let symbols = split_into_symbols(&text.into());
         if !self.is_fully_known() || !self.can_evaluate_match(&symbols) {
             return None;
         }
-        match place {
+        match scope {
             ReplaceScope::Start | ReplaceScope::End => {
-                let end = if place == ReplaceScope::Start { RemovalSide::Prefix } else { RemovalSide::Suffix };
+                let end = if scope == ReplaceScope::Start { RemovalSide::Prefix } else { RemovalSide::Suffix };
                 let unmatched = self.remove_prefix_or_suffix(&text.into(), end, MatchLength::Longest);
                 if unmatched.as_known_str()?.len() == text.len() {
                     // The pattern may have matched the empty string, and shells disagree about the result in that case.
                     return (self.matches(&PartialText::default()) == Some(false)).then(|| text.into());
                 }
                 let (first, second) =
-                    if place == ReplaceScope::Start { (replacement, &unmatched) } else { (&unmatched, replacement) };
+                    if scope == ReplaceScope::Start { (replacement, &unmatched) } else { (&unmatched, replacement) };
                 let mut replaced = first.clone();
                 replaced.push_text(second);
                 Some(replaced)
             }
-            ReplaceScope::First | ReplaceScope::All => self.replace_unanchored_matches(&symbols, place, replacement),
+            ReplaceScope::First | ReplaceScope::All => self.replace_unanchored_matches(&symbols, scope, replacement),
         }
     }
 
     fn replace_unanchored_matches(
         &self,
         symbols: &[Symbol],
-        place: ReplaceScope,
+        scope: ReplaceScope,
         replacement: &PartialText,
     ) -> Option<PartialText> {
         if self.matches(&PartialText::default()) != Some(false) {
@@ -183,7 +183,7 @@ impl Pattern {
                     }
                     replaced.push_text(replacement);
                     rest = rest.get(count..)?;
-                    if place == ReplaceScope::First {
+                    if scope == ReplaceScope::First {
                         break;
                     }
                 }
@@ -194,12 +194,12 @@ impl Pattern {
     }
 }
 
-/// Replaces `literal` in the known pieces of `text`. The caller ensures that no unknown piece can contain its
-/// characters.
+/// Replaces `literal` in the known pieces of `text`. The caller ensures that no unknown piece of `text` can contain a
+/// character of `literal`.
 fn replace_literal_in_known_pieces(
     literal: &str,
     text: &PartialText,
-    place: ReplaceScope,
+    scope: ReplaceScope,
     replacement: &PartialText,
 ) -> PartialText {
     let mut replaced = PartialText::default();
@@ -210,8 +210,8 @@ fn replace_literal_in_known_pieces(
             continue;
         };
         let mut rest = known.as_str();
-        while let Some((before, after)) = split_around_literal(rest, literal, place) {
-            let is_outermost = match place {
+        while let Some((before, after)) = split_around_literal(rest, literal, scope) {
+            let is_outermost = match scope {
                 ReplaceScope::Start => index == 0,
                 ReplaceScope::End => index + 1 == text.pieces().len(),
                 ReplaceScope::First | ReplaceScope::All => true,
@@ -219,7 +219,7 @@ fn replace_literal_in_known_pieces(
             if is_done || !is_outermost {
                 break;
             }
-            is_done = place != ReplaceScope::All;
+            is_done = scope != ReplaceScope::All;
             replaced.push_str(before);
             replaced.push_text(replacement);
             rest = after;
@@ -229,8 +229,8 @@ fn replace_literal_in_known_pieces(
     replaced
 }
 
-fn split_around_literal<'t>(text: &'t str, literal: &str, place: ReplaceScope) -> Option<(&'t str, &'t str)> {
-    match place {
+fn split_around_literal<'t>(text: &'t str, literal: &str, scope: ReplaceScope) -> Option<(&'t str, &'t str)> {
+    match scope {
         ReplaceScope::First | ReplaceScope::All => text.split_once(literal),
         ReplaceScope::Start => text.strip_prefix(literal).map(|rest| ("", rest)),
         ReplaceScope::End => text.strip_suffix(literal).map(|rest| (rest, "")),
@@ -270,7 +270,8 @@ fn match_prefix_and_count_symbols_read(
     (prefix_match, symbols.len())
 }
 
-/// Returns a match of length `symbol_count` if the pattern certainly matches here, and otherwise an unknown result.
+/// Returns a match of the first `symbol_count` symbols if `certain_states`, which tracks only certain matches, has
+/// matched the whole pattern. Otherwise returns `PrefixMatch::Unknown`.
 fn to_prefix_match_if_certain(certain_states: &MatchState, symbol_count: usize) -> PrefixMatch {
     if certain_states.is_full_match() { PrefixMatch::Length(symbol_count) } else { PrefixMatch::Unknown }
 }

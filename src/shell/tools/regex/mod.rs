@@ -1,9 +1,9 @@
 //! Regular expressions of `sed`, `grep`, `expr`, `awk` and `[[ =~ ]]`.
 //!
 //! The `regex` crate does the searching. POSIX chooses the longest of the leftmost matches, but the crate chooses the
-//! first that it tries. The two agree if only single characters are repeated ([`RegexNode::is_greedy_match_longest`]).
-//! For other expressions, [`reach`] computes the end of the match, and a capture group is known only if it has one
-//! possible position.
+//! first that it tries. The two agree if only single characters are repeated
+//! ([`RegexNode::is_greedy_match_always_longest`]). For other expressions, [`reach`] computes the end of the match, and
+//! a capture group is known only if it has one possible position.
 //! For non-ASCII text, a match is known only if matching by bytes (the C locale) and by characters give the same
 //! result.
 
@@ -40,7 +40,8 @@ pub(crate) struct Regex {
     by_bytes: regex::bytes::Regex,
     /// True if the expression has a `.` or a negated set, which may match differently by characters than by bytes.
     has_wildcard: bool,
-    /// The expression compiled to match whole characters. It is built lazily, for the first non-ASCII text.
+    /// The expression compiled to match whole characters instead of bytes. It is built for the first non-ASCII text,
+    /// and is `None` if it exceeds the size limit.
     by_characters: OnceLock<Option<regex::bytes::Regex>>,
 }
 
@@ -196,8 +197,8 @@ impl Regex {
         Some(RegexMatch { span: (start_offset, end), groups })
     }
 
-    /// Returns the byte ranges of the first match and its capture groups. An expression without groups uses a faster
-    /// search.
+    /// Returns the byte ranges of the first match and then of its capture groups; `None` if there is no match. A group
+    /// that did not take part in the match is `None`. An expression without groups uses a faster search.
     fn find_match_and_group_ranges(
         &self,
         regex: &regex::bytes::Regex,

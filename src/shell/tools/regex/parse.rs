@@ -4,9 +4,9 @@ use super::RegexSyntax;
 use super::node::{CharSet, MAX_REPEATS, RegexNode};
 use crate::shell::tools::pattern::posix_class_ranges;
 
-/// The maximum length of an expression, in bytes.
+/// The maximum length in bytes of a regular expression that is parsed.
 const MAX_LENGTH: usize = 1 << 12;
-/// The maximum nesting depth of groups.
+/// The maximum nesting depth of parenthesized groups in a regular expression.
 const MAX_DEPTH: usize = 20;
 
 /// Parses an expression, and returns its syntax tree and the number of its capture groups; `None` if it is unsupported.
@@ -100,8 +100,8 @@ impl RegexParser<'_> {
         Some(character)
     }
 
-    /// Parses one character, set, anchor or group. `is_expression_start` is true if at most `^` precedes it in the
-    /// expression.
+    /// Parses one character, set, anchor or group; `None` if it is unsupported. `is_expression_start` is true if at
+    /// most `^` precedes it in the regular expression.
     fn parse_atom(&mut self, is_alternative_start: bool, is_expression_start: bool) -> Option<RegexNode> {
         if self.consume_operator("(") {
             return self.parse_group();
@@ -134,7 +134,8 @@ impl RegexParser<'_> {
         (self.consume_operator(")") && is_filled).then(|| RegexNode::Group(number, Box::new(node)))
     }
 
-    /// Parses the character after a backslash, and returns the set of characters that the escape matches.
+    /// Parses the character after a backslash, and returns the set of characters that the escape matches; `None` for an
+    /// unsupported escape.
     fn parse_backslash_escape(&mut self) -> Option<CharSet> {
         let word = || vec![('a', 'z'), ('A', 'Z'), ('0', '9'), ('_', '_')];
         let space = || vec![('\t', '\r'), (' ', ' ')];
@@ -178,7 +179,8 @@ impl RegexParser<'_> {
         })
     }
 
-    /// Parses `*`, `+`, `?` or `{…}`. Returns exactly one repetition if there is no such operator.
+    /// Parses a repetition operator: `*`, `+`, `?` or `{…}`. Returns `Repetition::ONCE` if no such operator follows,
+    /// and `None` if its counts are invalid or unsupported.
     fn parse_repetition(&mut self) -> Option<Repetition> {
         if self.consume_prefix("*") {
             return Some(Repetition { min_count: 0, max_count: None });
@@ -203,7 +205,7 @@ impl RegexParser<'_> {
         most.is_none_or(|most| most >= least && most > 0).then_some(Repetition { min_count: least, max_count: most })
     }
 
-    /// Parses a bracket expression whose opening `[` has already been consumed.
+    /// Parses a bracket expression whose opening `[` has already been consumed; `None` if it is invalid or unsupported.
     fn parse_bracket_expression(&mut self) -> Option<CharSet> {
         let mut set = CharSet { is_negated: self.consume_prefix("^"), ranges: Vec::new(), depends_on_locale: false };
         loop {

@@ -5,7 +5,7 @@ use super::node::{CharSet, MatchRange, RegexNode};
 use crate::shell::text::TextShape;
 use crate::shell::tools::symbols::Symbol;
 
-/// The number of times that one search may visit each position of the text, on average.
+/// The work limit of one regular expression search: the average number of visits to each position of the text.
 const MAX_ROUNDS: usize = 32;
 
 /// A set of positions in a text, as one flag for each position, including the end of the text.
@@ -32,13 +32,13 @@ pub(super) struct PositionSetMatcher<'s> {
     symbols: &'s [Symbol],
     direction: ScanDirection,
     unknown_text_mode: UnknownTextMode,
-    /// The number of position visits that remain before the search gives up.
+    /// The number of visits to text positions that remain before the regular expression search gives up.
     budget: usize,
 }
 
 impl<'s> PositionSetMatcher<'s> {
-    pub(super) fn new(symbols: &'s [Symbol], direction: ScanDirection, runs: UnknownTextMode) -> Self {
-        Self { symbols, direction, unknown_text_mode: runs, budget: (symbols.len() + 16).saturating_mul(MAX_ROUNDS) }
+    pub(super) fn new(symbols: &'s [Symbol], direction: ScanDirection, unknown_text_mode: UnknownTextMode) -> Self {
+        Self { symbols, direction, unknown_text_mode, budget: (symbols.len() + 16).saturating_mul(MAX_ROUNDS) }
     }
 
     /// Returns the positions at which a match that begins at `start_position` may end; `None` if the budget runs out.
@@ -224,7 +224,8 @@ fn matches_every_char_of_shape(set: &CharSet, shape: TextShape) -> bool {
         && set.ranges.iter().all(|(first, last)| (*first..=*last).all(|character| !shape.may_contain(character)))
 }
 
-/// Returns the number and range of each top-level capture group that has only one possible position within the match.
+/// Returns the number and range of each top-level capture group that has only one possible position within the match;
+/// `None` if the search exceeds its work limit.
 pub(super) fn find_unambiguous_capture_groups(
     node: &RegexNode,
     symbols: &[Symbol],

@@ -11,7 +11,8 @@ pub(super) struct SedCommand {
     /// True if the addresses are negated with `!`.
     is_negated: bool,
     pub(super) function: SedFunction,
-    /// The index of this command in the script, which is also the index of its [`RangeState`].
+    /// The index of this command in the `sed` script. It also selects the command's entry in the list of
+    /// [`RangeState`]s.
     index: usize,
 }
 
@@ -58,7 +59,7 @@ pub(super) enum RangeState {
     #[default]
     Before,
     Inside,
-    /// The range has ended for good, because a range that starts at a line number starts only once.
+    /// The address range has ended and can't start again, because its first address is a line number.
     Finished,
 }
 
@@ -77,13 +78,13 @@ pub(super) enum AddressMatch {
     Yes,
     No,
     Unknown,
-    /// The result is unknown for this line and for all following lines.
+    /// It is unknown if the `sed` command applies to this line, and also to each following line.
     UnknownFromHereOn,
 }
 
 impl SedCommand {
-    pub(super) fn new(lines: SedLineSelector, is_negated: bool, function: SedFunction, number: usize) -> Self {
-        Self { lines, is_negated, function, index: number }
+    pub(super) fn new(lines: SedLineSelector, is_negated: bool, function: SedFunction, index_in_script: usize) -> Self {
+        Self { lines, is_negated, function, index: index_in_script }
     }
 
     /// Returns true if the command's effect on a line depends on other lines, as with line numbers, `$`, ranges and
@@ -154,22 +155,22 @@ impl SedAddress {
 }
 
 fn match_address_range(
-    first: &SedAddress,
+    start_address: &SedAddress,
     last: &SedAddress,
     state: &mut RangeState,
     line: &CurrentLine,
 ) -> AddressMatch {
-    let begins_at_number = matches!(first, SedAddress::Number(_));
+    let begins_at_number = matches!(start_address, SedAddress::Number(_));
     match *state {
         RangeState::Finished => AddressMatch::No,
         RangeState::Before => {
-            if let SedAddress::Number(number) = first
+            if let SedAddress::Number(number) = start_address
                 && line.number > *number
             {
                 // GNU `sed` starts the range late if the range's first line was deleted before this command saw it.
                 return AddressMatch::UnknownFromHereOn;
             }
-            match first.match_line(line) {
+            match start_address.match_line(line) {
                 AddressMatch::Yes => {
                     let is_single = match last {
                         SedAddress::Number(number) => *number <= line.number,

@@ -123,7 +123,7 @@ impl SedEditor<'_> {
 #[derive(Debug, Clone, Default)]
 struct SedOutput {
     text: PartialText,
-    /// The approximate memory size of the text, which is checked against the output limit.
+    /// The approximate size in bytes of the text that `sed` has printed, which is checked against `MAX_OUTPUT`.
     size: usize,
     /// True if the last line has no line break. A line break is then added before more text is printed.
     lacks_final_line_break: bool,
@@ -142,8 +142,8 @@ impl SedOutput {
     }
 }
 
-/// Returns a text that covers both the edited and the original line, for a script that may fail. If the edit gives a
-/// single line, the result is still known to be a single line.
+/// Returns a partly unknown text that may be either the edited line `printed` or the original `line`, because the `sed`
+/// script may have a syntax error. If the edit gives one line, the result is known to be one line.
 fn merge_edited_and_original_line(printed: &PartialText, line: &TextLine, needs: &Needs) -> PartialText {
     let is_line = line.has_line_break && printed.known_suffix().ends_with('\n') && split_into_lines(printed).len() == 1;
     if !is_line {
@@ -227,7 +227,8 @@ impl LineEditor<'_> {
         LineOutcome::Next
     }
 
-    /// Replaces the line with a partly unknown text. Gives up on the line if that text may contain a line break.
+    /// Replaces the current line with `text`. Returns `LineOutcome::LineUnknown` instead if `text` may contain a line
+    /// break.
     fn replace_line_with(&mut self, text: PartialText) -> LineOutcome {
         if text.may_contain('\n') {
             return LineOutcome::LineUnknown;
@@ -347,7 +348,7 @@ mod tests {
         let apply = |script: &str, input: &str| {
             SedProgram::parse_script(&script.into(), false, true).unwrap().apply_to_known_text(input)
         };
-        // Its first line is gone before the range is reached.
+        // `1d` deletes line 1 before the range `1,2` sees it, so the result depends on the implementation of `sed`.
         assert_eq!(apply("1d;1,2p", "1\n2\n"), None);
         assert_eq!(apply("p", "1"), None);
         assert_eq!(apply("1q", "1"), None);

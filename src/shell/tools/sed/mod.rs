@@ -34,8 +34,8 @@ pub(crate) struct SedProgram {
 }
 
 impl SedCall {
-    /// Parses the arguments of `sed`; `None` if it is uncertain which arguments are files, or if the files are edited
-    /// in place.
+    /// Parses the arguments of `sed`. Returns `None` if it is unknown which arguments are files, or unknown whether
+    /// `sed` edits them in place.
     pub(crate) fn parse_arguments(arguments: &[PartialText]) -> Option<Self> {
         let mut parser = SedArgumentParser::default();
         let mut rest = arguments;
@@ -86,8 +86,8 @@ impl SedProgram {
 /// Parses the options and operands of `sed`, which may come in any order.
 #[derive(Default)]
 struct SedArgumentParser {
-    /// The options seen so far: `i`, `n`, `E` and `f`, and `?` for an option that busybox lacks or that is not
-    /// modelled.
+    /// One letter for each `sed` option seen so far (`i`, `n`, `E` or `f`), and `?` for an option that busybox lacks or
+    /// that Plimsoll does not emulate.
     flags: String,
     backup_suffix: Option<String>,
     /// The scripts of all `-e` options, joined with line breaks.
@@ -97,8 +97,8 @@ struct SedArgumentParser {
 }
 
 impl SedArgumentParser {
-    /// Parses one argument, and returns the arguments that remain. An option may consume the next argument as its
-    /// value.
+    /// Parses one argument of `sed`, and returns the arguments that remain, since an option may consume the next one as
+    /// its value. Returns `None` for an unrecognised or partly unknown option.
     fn parse_argument<'w>(
         &mut self,
         argument: &PartialText,
@@ -144,7 +144,8 @@ impl SedArgumentParser {
         Some(remaining_arguments)
     }
 
-    /// Parses a group of short options, such as `-ni.bak`.
+    /// Parses a group of short options, such as `-ni.bak`, and returns the arguments that remain; `None` for an
+    /// unrecognised or partly unknown option.
     fn parse_short_options<'w>(
         &mut self,
         argument: &PartialText,
@@ -221,8 +222,8 @@ impl SedArgumentParser {
     }
 }
 
-/// Returns true if a script may use `w`, `W` or `e` as a command or flag. Each of these letters counts unless it
-/// follows a letter that is not a flag of `s`.
+/// Returns true if a `sed` script may use `w` or `W` (write a file) or `e` (run a command). To skip ordinary words,
+/// such a letter is ignored after another letter, unless that letter is a flag of the `s` command.
 fn may_write_files_or_run_commands(script: &PartialText) -> bool {
     let Some(known) = script.as_known_str() else { return true };
     let mut previous = ' ';
@@ -301,7 +302,7 @@ mod tests {
         let call = SedCall::parse_arguments(&[script]).unwrap();
         let output = call.program.unwrap().apply_to_text(&"bind *\nport 1\nsave 1\n".into());
         assert_eq!((output.known_prefix(), output.known_suffix()), ("bind *\nport ", "\nsave 1\n"));
-        // The unknown word may hold the delimiter.
+        // The unknown text may contain the delimiter `/` of the `s` command.
         let mut script = PartialText::from("s/^port .*/port ");
         script.push_text(&UnknownPiece::new(TextShape::Word, Needs::Budget).into());
         script.push_str("/");

@@ -7,14 +7,15 @@ use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::regex::{Regex, RegexSyntax};
 use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
 
-/// The maximum length of a script, in symbols.
+/// The maximum length of a `sed` script. Each known character and each unknown piece counts as one.
 const MAX_LENGTH: usize = 1 << 15;
-/// The maximum number of commands in a script.
+/// The maximum number of commands in a `sed` script that is emulated.
 const MAX_COMMANDS: usize = 64;
 /// The maximum nesting depth of `{ … }` blocks.
 const MAX_DEPTH: usize = 8;
 
-/// Parses a script. Returns its commands, and a flag that is true if an unknown piece may cause a syntax error.
+/// Parses a `sed` script; `None` if it is unsupported. Returns its commands, and a flag that is true if unknown text in
+/// the script may cause a syntax error.
 pub(super) fn parse_script(script: &PartialText, uses_extended_regex: bool) -> Option<(Vec<SedCommand>, bool)> {
     let symbols = split_into_symbols(script);
     if symbols.len() > MAX_LENGTH || script.known_prefix().starts_with("#n") {
@@ -147,7 +148,8 @@ impl SedScriptParser<'_> {
         Some(SedAddress::Match(regex?))
     }
 
-    /// Reads the text of a regular expression up to `delimiter`.
+    /// Consumes a regular expression and its closing `delimiter`, and returns the expression's text; `None` if it is
+    /// unterminated, partly unknown or not portable.
     fn read_regex_until(&mut self, delimiter: char) -> Option<String> {
         let mut expression = String::new();
         let mut bracket = BracketTracker::default();
@@ -281,9 +283,9 @@ impl SedScriptParser<'_> {
 
     /// Accepts an unknown piece in the replacement of an `s` command; `None` if the piece may contain a line break.
     ///
-    /// The only special character that a `Shape::Word` can contain is the delimiter. That would be a syntax error,
-    /// because the real delimiter follows too. Any other single-line piece is assumed to have no special characters,
-    /// because otherwise `sed` would not write a working password or address.
+    /// The only character special to `sed` that a `TextShape::Word` can contain is the delimiter, which would be a
+    /// syntax error, because the real delimiter follows too. Any other single-line piece is assumed to have no special
+    /// characters, because otherwise `sed` would not write a working password or address.
     fn accept_unknown_text_in_replacement(&mut self, unknown: &UnknownPiece, delimiter: char) -> Option<UnknownPiece> {
         if unknown.shape.may_contain_line_break() {
             return None;
@@ -292,7 +294,8 @@ impl SedScriptParser<'_> {
         Some(unknown.clone())
     }
 
-    /// Parses the text argument of the commands `a`, `i` and `c`, which is the rest of the line or the next line.
+    /// Parses the text argument of the `sed` commands `a`, `i` and `c`, which is the rest of the line or the next line;
+    /// `None` if that text may be empty or contain a backslash.
     fn parse_text_argument(&mut self) -> Option<PartialText> {
         self.skip_chars(&[' ', '\t']);
         if self.consume_char('\\') {

@@ -5,7 +5,8 @@ use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 use crate::shell::tools::regex::{Regex, RegexMatch, RegexSearchResult};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
-/// The number of times that one substitution may scan a line, on average.
+/// The work limit of one `s` command of `sed`: the bytes that it scans may total about this many times the line's
+/// length.
 const MAX_ROUNDS: usize = 8;
 
 /// A parsed `s/regex/replacement/flags` command.
@@ -61,7 +62,8 @@ pub(super) enum ReplacementPart {
 pub(super) enum SubstitutionResult {
     Unchanged,
     Changed(PartialText),
-    /// The line may or may not have changed. The text keeps as much of the line as is certain.
+    /// The substitution may or may not have changed the line. The text is the line's certain prefix, followed by an
+    /// unknown piece.
     Unknown(PartialText),
 }
 
@@ -79,8 +81,8 @@ impl Substitution {
     /// Applies the substitution to one line. `needs` is the missing input to report if the result is unknown.
     pub(super) fn apply_to_line(&self, line: &PartialText, needs: &Needs) -> SubstitutionResult {
         let Some(known) = line.as_known_str() else {
-            // Assume that the unknown value of a directive, such as an address or a password, does not contain the
-            // searched word.
+            // A partly unknown line with a space is taken for a directive. Assume that its unknown value, such as an
+            // address or a password, does not contain the literal word that `sed` searches for.
             match self.literal_word.as_ref().filter(|_| line.known_prefix().trim_start().contains(' ')) {
                 Some(word) if !word.occurs_in_known_text(line) => return SubstitutionResult::Unchanged,
                 Some(word) if word.matches_whole_line && self.replacement.is_empty() => {
