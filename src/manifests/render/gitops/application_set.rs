@@ -39,9 +39,9 @@ pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRe
         {
             merge_non_empty_values(&mut template, overrides);
         }
-        // Git generators search files only if the template has Helm settings or a chart, because the normal folder
-        // search renders the other folders. A generator that names a Redis server always runs, or that server would
-        // count as not judged.
+        // A `git` generator is expanded only if the template has Helm settings or a chart, because the search for
+        // manifests already finds folders that are not charts. A generator that names a Redis server is always
+        // expanded, or that server would be reported as not judged.
         let sources = list_application_sources(&shared.with_value(template.clone()));
         let searches_files = sources
             .iter()
@@ -76,8 +76,8 @@ pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRe
     releases
 }
 
-/// Reads the releases of one generated Application. `known_parameters` is all that is known about its generator's
-/// parameters.
+/// Reads the Helm releases of one Application that an ApplicationSet generates. `known_parameters` holds the
+/// Application's parameters, or the generator's own YAML if no parameter is known.
 fn read_generated_application(
     installer: &ChartInstaller,
     application: &YamlLayer,
@@ -95,7 +95,7 @@ fn read_generated_application(
     let names_chart =
         !sources.iter().any(|source| (source.scalar_text_at("chart") + &source.scalar_text_at("path")).contains("{{"));
     let is_patched = installer.object.subtree_at_path("spec/templatePatch").is_some_and(|patch| {
-        // Most patches only set labels or the sync policy.
+        // Most `templatePatch`es only set labels or the sync policy, so a patch counts only if it may change a source.
         patch.value.as_str().is_none_or(|text| ["source", "toYaml", "toJson"].iter().any(|word| text.contains(word)))
     });
     let mut releases = read_application_releases(installer, &application.with_value(value));
@@ -119,7 +119,7 @@ fn read_generated_application(
 }
 
 /// Creates an Application for each existing file that matches a templated values file name, such as
-/// `values-{{env}}.yaml`.
+/// `values-{{env}}.yaml`. Returns only the unchanged `application` if no file matches.
 fn expand_application_per_values_file(installer: &ChartInstaller, application: YamlLayer) -> Vec<YamlLayer> {
     for source in list_application_sources(&application) {
         for path in source.list_items_at("helm/valueFiles").iter().filter_map(|file| scalar_to_string(&file.value)) {
@@ -148,8 +148,8 @@ fn expand_application_per_values_file(installer: &ChartInstaller, application: Y
     vec![application]
 }
 
-/// Merges a generator's template over the shared template. Empty values in `overrides` are ignored, because they are
-/// only there to satisfy the schema.
+/// Merges the template of an ApplicationSet generator, `overrides`, into the set's shared template, `base`. Nulls and
+/// empty strings in `overrides` are ignored, because they are only there to satisfy the schema.
 fn merge_non_empty_values(base: &mut Value, overrides: &Value) {
     match (base, overrides) {
         (Value::Object(base), Value::Object(overrides)) => {
@@ -218,7 +218,8 @@ impl UnresolvedExpressions {
     }
 }
 
-/// Returns the text of a template expression that is only a quoted string. Such expressions pass braces on to Helm.
+/// Returns the contents of a Go template expression that is only a quoted string; `None` for any other expression.
+/// ApplicationSets use such strings to pass `{{ … }}` on to Helm.
 fn parse_quoted_string(expression: &str) -> Option<&str> {
     let between =
         |quote: char| expression.strip_prefix(quote)?.strip_suffix(quote).filter(|text| !text.contains(quote));

@@ -22,7 +22,8 @@ pub(crate) fn read_application_releases(installer: &ChartInstaller, application:
     for source in list_application_sources(application) {
         let (chart, path) = (source.scalar_text_at("chart"), source.scalar_text_at("path"));
         let is_whole_artifact = source.scalar_text_at("repoURL").starts_with("oci://") && chart.is_empty();
-        // The file search already finds the plain manifests and overlays of this repository.
+        // A source that is a folder of this repository without `Chart.yaml` is skipped, because the search for
+        // manifests already finds it.
         let is_searched =
             installer.find_path_in_repository(&path).is_some_and(|folder| !folder.canonical.join(CHART).is_file());
         if chart.is_empty() && !is_whole_artifact && (path.is_empty() || is_searched) {
@@ -30,8 +31,8 @@ pub(crate) fn read_application_releases(installer: &ChartInstaller, application:
         }
         let name = match (chart.as_str(), is_whole_artifact) {
             (_, true) => source.scalar_text_at("repoURL"),
-            // The name keeps every segment, since in a path such as `redis/overlays/prod` the last one does not show
-            // Redis.
+            // The name keeps every segment of the path, because in `redis/overlays/prod` the last segment alone would
+            // hide that the source is a Redis.
             ("", false) => path.replace('/', " "),
             (chart, false) => chart.to_owned(),
         };
@@ -50,16 +51,16 @@ pub(crate) fn list_application_sources(application: &YamlLayer) -> Vec<YamlLayer
 }
 
 /// Returns the Helm values written inside an Argo CD source. If both fields are set, `valuesObject` replaces `values`.
-fn find_inline_values(source: &YamlLayer) -> Option<YamlLayer> {
-    source.subtree_at_path("helm/valuesObject").or_else(|| source.subtree_at_path("helm/values"))
+fn find_inline_values(argo_source: &YamlLayer) -> Option<YamlLayer> {
+    argo_source.subtree_at_path("helm/valuesObject").or_else(|| argo_source.subtree_at_path("helm/values"))
 }
 
-fn resolve_source_chart(installer: &ChartInstaller, source: &YamlLayer) -> Result<ChartSource, RenderError> {
-    let (repository, name) = (source.scalar_text_at("repoURL"), source.scalar_text_at("chart"));
+fn resolve_source_chart(installer: &ChartInstaller, argo_source: &YamlLayer) -> Result<ChartSource, RenderError> {
+    let (repository, name) = (argo_source.scalar_text_at("repoURL"), argo_source.scalar_text_at("chart"));
     if name.is_empty() && !repository.starts_with("oci://") {
-        return installer.find_chart_in_repository(&source.scalar_text_at("path"));
+        return installer.find_chart_in_repository(&argo_source.scalar_text_at("path"));
     }
-    let version = source.scalar_text_at("targetRevision");
+    let version = argo_source.scalar_text_at("targetRevision");
     Ok(ChartSource::Remote(RemoteChart { repository, name, version, is_plain_http: false }))
 }
 
@@ -107,12 +108,12 @@ impl SourceWithOverrides {
 fn build_helm_invocation(
     installer: &ChartInstaller,
     application: &YamlLayer,
-    source: &YamlLayer,
+    argo_source: &YamlLayer,
     chart: ChartSource,
 ) -> Result<HelmInvocation, RenderError> {
     let (name, destination) =
         (application.scalar_text_at("metadata/name"), application.scalar_text_at("spec/destination/namespace"));
-    let fields = SourceWithOverrides::new(source, &chart, &name);
+    let fields = SourceWithOverrides::new(argo_source, &chart, &name);
     if let Some(field) = ["plugin", "helm/fileParameters"].into_iter().find(|field| fields.find_field(field).is_some())
     {
         return Err(RenderError::Unsupported(format!("its `{}` can't be applied", field.replace('/', "."))));
@@ -135,19 +136,19 @@ fn build_helm_invocation(
         ("ARGOCD_APP_NAMESPACE", destination),
         ("ARGOCD_APP_NAME", name),
         ("ARGOCD_APP_PROJECT_NAME", application.scalar_text_at("spec/project")),
-        ("ARGOCD_APP_SOURCE_PATH", source.scalar_text_at("path")),
-        ("ARGOCD_APP_SOURCE_TARGET_REVISION", source.scalar_text_at("targetRevision")),
+        ("ARGOCD_APP_SOURCE_PATH", argo_source.scalar_text_at("path")),
+        ("ARGOCD_APP_SOURCE_TARGET_REVISION", argo_source.scalar_text_at("targetRevision")),
     ];
     let is_optional = fields.read_field_text("helm/ignoreMissingValueFiles") == "true";
     let files = fields.list_field_items("helm/valueFiles");
     let paths: Vec<String> =
         files.iter().map(|file| expand_build_variables(file.value.as_str().unwrap_or_default(), &variables)).collect();
     for path in &paths {
-        let mut matching_files = resolve_values_files(installer, source, &invocation, path, is_optional)?;
+        let mut matching_files = resolve_values_files(installer, argo_source, &invocation, path, is_optional)?;
         if split_glob_at_wildcard_folder(path).is_some() {
             // A values file that is also listed without a wildcard keeps the position of that explicit entry.
             let explicit_files: Vec<ReadablePath> =
-                paths.iter().filter_map(|path| find_values_path_in_repository(installer, source, path)).collect();
+                paths.iter().filter_map(|path| find_values_path_in_repository(installer, argo_source, path)).collect();
             let is_explicit =
                 |file: &ReadablePath| explicit_files.iter().any(|explicit| explicit.canonical == file.canonical);
             matching_files.retain(|values| !matches!(values, ValuesArgument::File(file) if is_explicit(file)));
@@ -172,7 +173,7 @@ fn build_helm_invocation(
 /// Resolves one entry of Argo CD's `valueFiles`, which may be a glob pattern, to the files that it names.
 fn resolve_values_files(
     installer: &ChartInstaller,
-    source: &YamlLayer,
+    argo_source: &YamlLayer,
     invocation: &HelmInvocation,
     path: &str,
     is_optional: bool,
@@ -195,14 +196,14 @@ fn resolve_values_files(
         Some(_) if is_in_download => return refuse("is a pattern in a remote chart"),
         None if is_in_download => return Ok(vec![ValuesArgument::InChart(path.to_owned(), is_optional)]),
         Some((folder, pattern)) => {
-            let folder = find_values_path_in_repository(installer, source, folder);
+            let folder = find_values_path_in_repository(installer, argo_source, folder);
             folder
                 .iter()
                 .flat_map(|folder| find_entries_matching_glob(folder, pattern, DirEntryKind::Files))
                 .map(|(_, file)| file)
                 .collect()
         }
-        None => find_values_path_in_repository(installer, source, path).into_iter().collect(),
+        None => find_values_path_in_repository(installer, argo_source, path).into_iter().collect(),
     };
     if files.is_empty() && !is_optional {
         return refuse("is not in this repository");
@@ -213,16 +214,16 @@ fn resolve_values_files(
 /// Resolves a path from Argo CD's `valueFiles` to a file or folder of this repository; `None` if there is none.
 pub(crate) fn find_values_path_in_repository(
     installer: &ChartInstaller,
-    source: &YamlLayer,
+    argo_source: &YamlLayer,
     path: &str,
 ) -> Option<ReadablePath> {
     match path.strip_prefix('$').and_then(|path| path.split_once('/')) {
         // A path such as `$values/…` is relative to the root of another Argo CD source, which is usually this
         // repository.
         Some((_, path)) => installer.find_path_in_repository(path),
-        None if !source.scalar_text_at("chart").is_empty() => None,
+        None if !argo_source.scalar_text_at("chart").is_empty() => None,
         None if path.starts_with('/') => installer.find_path_in_repository(path),
-        None => installer.find_path_in_repository(&format!("{}/{path}", source.scalar_text_at("path"))),
+        None => installer.find_path_in_repository(&format!("{}/{path}", argo_source.scalar_text_at("path"))),
     }
 }
 

@@ -83,16 +83,16 @@ pub(crate) fn read_folder_deployers(
 }
 
 impl FolderDeployer {
-    /// Reads the source at `source_path` in a Kustomization or Application; `None` if the source is a chart, or is not
-    /// in this repository.
+    /// Reads the source at `source_field_path` in a Flux Kustomization or Argo CD Application; `None` if the source is
+    /// a chart, or is not in this repository.
     pub(crate) fn from_document(
         document: &ManifestDocument,
         set: &ManifestSet,
-        source_path: &str,
+        source_field_path: &str,
         boundary: &PathBoundary,
     ) -> Option<Self> {
         let object = layer_from_document(document, set.origin());
-        let source = object.subtree_at_path(source_path)?;
+        let source = object.subtree_at_path(source_field_path)?;
         let is_flux = document.name.group() == FLUX_GROUP;
         let path = source.scalar_text_at("path");
         if !is_flux
@@ -121,13 +121,14 @@ impl FolderDeployer {
         {
             return None;
         }
-        let source_path = if is_flux { source_path.to_owned() } else { format!("{source_path}/kustomize") };
+        let options_path =
+            if is_flux { source_field_path.to_owned() } else { format!("{source_field_path}/kustomize") };
         let mut options =
-            object.subtree_at_path(&source_path).unwrap_or_else(|| YamlLayer::new(Value::Null.into(), None));
+            object.subtree_at_path(&options_path).unwrap_or_else(|| YamlLayer::new(Value::Null.into(), None));
         if !is_flux {
             options = apply_argocd_source_files(options, &folder, &document.name.name);
         }
-        let keys = source_path.split('/').map(str::to_owned).collect();
+        let keys = options_path.split('/').map(str::to_owned).collect();
         let (owner, inherited) = (document.name.clone(), FluxVariables::default());
         Some(Self {
             object_name: owner,
@@ -142,8 +143,13 @@ impl FolderDeployer {
     }
 
     /// Adds the variables of the ConfigMap or Secret that one entry of Flux's `substituteFrom` refers to.
-    fn add_referenced_variables(&mut self, reference: &YamlLayer, own_set: &ManifestSet, all_sets: &[&ManifestSet]) {
-        let (kind, name) = (reference.scalar_text_at("kind"), reference.scalar_text_at("name"));
+    fn add_referenced_variables(
+        &mut self,
+        substitute_from_entry: &YamlLayer,
+        own_set: &ManifestSet,
+        all_sets: &[&ManifestSet],
+    ) {
+        let (kind, name) = (substitute_from_entry.scalar_text_at("kind"), substitute_from_entry.scalar_text_at("name"));
         let mut candidates = Vec::new();
         for set in all_sets {
             for document in set.documents_of_kind(&kind).filter(|document| document.name.name == name) {
@@ -237,8 +243,8 @@ impl FolderDeployer {
         if occurrences.len() == 1 { occurrences.pop() } else { None }
     }
 
-    /// Returns a copy with the patches and variables from the edited version of its file. Values that another overlay
-    /// has changed are kept.
+    /// Returns a copy of this deployer with the Kustomize patches and Flux variables from the edited version of its
+    /// file in `drafts`. A value that differs from the file on disk, because an overlay changed it, is kept.
     pub(crate) fn with_edits_from_drafts(&self, drafts: &DraftFiles) -> Self {
         let new = drafts.get(&self.file.canonical).and_then(|text| self.find_document_index_and_options(text));
         let old = new.as_ref().and_then(|_| self.find_document_index_and_options(&self.file.read_text()?));
@@ -268,16 +274,20 @@ pub(crate) fn locate_object_source(document: &ManifestDocument, set: &ManifestSe
 
 /// Overrides the Kustomize options of an Application with the `.argocd-source*.yaml` files in its folder, as Argo CD
 /// does.
-fn apply_argocd_source_files(mut options: YamlLayer, folder: &ReadablePath, application_name: &str) -> YamlLayer {
+fn apply_argocd_source_files(
+    mut kustomize_options: YamlLayer,
+    folder: &ReadablePath,
+    application_name: &str,
+) -> YamlLayer {
     for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application_name}.yaml")] {
         let file = folder
             .join_without_leaving_folder(&name)
             .and_then(|file| YamlLayer::read_documents(&file).into_iter().next());
         if let Some(overrides) = file.and_then(|file| file.subtree_at_path("kustomize")) {
-            let mut merged = Value::clone(&options.value);
+            let mut merged = Value::clone(&kustomize_options.value);
             json_patch::merge(&mut merged, &overrides.value);
-            options = options.with_value(merged);
+            kustomize_options = kustomize_options.with_value(merged);
         }
     }
-    options
+    kustomize_options
 }

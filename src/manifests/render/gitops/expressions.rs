@@ -42,7 +42,7 @@ fn evaluate_default_or_dig(expression: &str, parameters: &ApplicationParameters)
     Some(if value.is_empty() { fallback } else { value })
 }
 
-/// Finds a parameter by its whole name, or else by treating `name` as a dotted path into nested maps.
+/// Finds an ApplicationSet parameter by its whole name, or else by treating `name` as a dotted path into nested maps.
 pub(crate) fn find_parameter<'a>(parameters: &'a ApplicationParameters, name: &str) -> Option<&'a Value> {
     parameters.get(name).or_else(|| {
         let (first, rest) = name.split_once('.')?;
@@ -76,7 +76,8 @@ pub(crate) fn replace_template_expressions(value: &Value, replace: &mut dyn FnMu
     }
 }
 
-/// Returns the text before the first expression, the expression without its braces, and the text after it.
+/// Splits `text` into the part before its first `{{ … }}`, the expression without braces, and the part after it; `None`
+/// if there is no expression.
 pub(crate) fn split_at_first_expression(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once("{{")?;
     let rest = rest.trim_start_matches([' ', '-']);

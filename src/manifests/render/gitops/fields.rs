@@ -70,8 +70,8 @@ const APPLICATION: KnownFields = &[
     ("/sourceHydrator", "drySource hydrateTo syncSource"),
 ];
 
-/// The known fields of an Argo CD source. `plugin`, `kustomize.kubeVersion` and `kustomize.apiVersions` are omitted on
-/// purpose.
+/// The fields of an Argo CD source that need no warning. `plugin`, `kustomize.kubeVersion` and `kustomize.apiVersions`
+/// are omitted on purpose, so that they are reported as not applied.
 const SOURCE: KnownFields = &[
     ("", "chart directory helm kustomize name path ref repoURL tagPrefix targetRevision"),
     ("/directory", "disableExtensionFilter exclude include jsonnet recurse"),
@@ -192,8 +192,8 @@ fn as_slice_of_values(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
-/// Returns the ruleset that the user must name before the releases of an Application can fail a run; `None` if they
-/// always can.
+/// Returns the lowest ruleset that the user must opt into before findings in an Application's Helm releases can fail a
+/// run; `None` if they can under every ruleset.
 pub(crate) fn minimum_ruleset_for_application(application: &Value) -> Option<Ruleset> {
     if has_source_hydrator(application) { Some(Ruleset::V0_4) } else { None }
 }

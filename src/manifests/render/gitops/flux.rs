@@ -158,11 +158,14 @@ fn resolve_chart_source(installer: &ChartInstaller, spec: &YamlLayer) -> Result<
 fn add_values_from_reference(
     invocation: &mut HelmInvocation,
     installer: &ChartInstaller,
-    reference: &YamlLayer,
+    values_from_entry: &YamlLayer,
 ) -> Result<(), RenderError> {
-    let (kind, name, target) =
-        (reference.scalar_text_at("kind"), reference.scalar_text_at("name"), reference.scalar_text_at("targetPath"));
-    let key = Some(reference.scalar_text_at("valuesKey"))
+    let (kind, name, target) = (
+        values_from_entry.scalar_text_at("kind"),
+        values_from_entry.scalar_text_at("name"),
+        values_from_entry.scalar_text_at("targetPath"),
+    );
+    let key = Some(values_from_entry.scalar_text_at("valuesKey"))
         .filter(|key| !key.is_empty())
         .unwrap_or_else(|| "values.yaml".into());
     let is_config_map = kind == "ConfigMap";
@@ -171,15 +174,16 @@ fn add_values_from_reference(
         .then(|| installer.find_config_map_generator_file(&name, &key))
         .flatten();
     let unwritten = |text: &str| YamlLayer::new(Arc::new(Value::from(text)), None);
-    let is_optional = reference.scalar_text_at("optional") == "true";
+    let is_optional = values_from_entry.scalar_text_at("optional") == "true";
     let values =
         match (config_map.as_ref().and_then(|object| object.subtree_at_keys(&["data".to_owned(), key])), generated) {
             (Some(values), _) if target.is_empty() => ValuesArgument::Inline(values),
-            (Some(value), _) => build_target_path_assignment(reference, value),
+            (Some(value), _) => build_target_path_assignment(values_from_entry, value),
             (None, Some(file)) if target.is_empty() => ValuesArgument::File(file),
-            (None, Some(file)) => {
-                build_target_path_assignment(reference, unwritten(file.read_text().unwrap_or_default().trim_end()))
-            }
+            (None, Some(file)) => build_target_path_assignment(
+                values_from_entry,
+                unwritten(file.read_text().unwrap_or_default().trim_end()),
+            ),
             (None, None) if is_optional && config_map.is_some() => return Ok(()),
             (None, None) if !target.is_empty() => {
                 ValuesArgument::from_key_and_value(&target, unwritten(SECRET_PLACEHOLDER), true)
@@ -198,8 +202,8 @@ fn add_values_from_reference(
     Ok(())
 }
 
-/// Returns true if the object is in a rendering or in the release's own file. That file is read again because the sets
-/// of unrendered manifests keep no Secrets.
+/// Returns true if an object of this kind and name is in a manifest set or in the HelmRelease's own file. That file is
+/// read again because Secrets from plain manifests are not kept in memory.
 fn is_object_in_manifests(installer: &ChartInstaller, kind: &str, name: &str) -> bool {
     let file = ReadablePath::new(Path::new(&*installer.location.file), installer.boundary);
     let mut objects = file.iter().flat_map(YamlLayer::read_documents);
@@ -209,10 +213,10 @@ fn is_object_in_manifests(installer: &ChartInstaller, kind: &str, name: &str) ->
 
 /// Returns the `--set` assignment for a `valuesFrom` entry with a `targetPath`. Flux strips the quotes from a quoted
 /// value and treats it as a string.
-fn build_target_path_assignment(reference: &YamlLayer, value: YamlLayer) -> ValuesArgument {
-    let target = &reference.scalar_text_at("targetPath");
+fn build_target_path_assignment(values_from_entry: &YamlLayer, value: YamlLayer) -> ValuesArgument {
+    let target = &values_from_entry.scalar_text_at("targetPath");
     let text = value.value.as_str().unwrap_or_default();
-    if reference.scalar_text_at("literal") == "true" {
+    if values_from_entry.scalar_text_at("literal") == "true" {
         let escaped = text.replace('\\', "\\\\").replace(',', "\\,").replace('{', "\\{");
         return ValuesArgument::Set(format!("{target}={escaped}"), true, value.with_target_path(target, '.'));
     }

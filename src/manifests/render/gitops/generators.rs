@@ -22,7 +22,8 @@ pub(crate) struct GeneratedApplication {
     pub(crate) parameters: ApplicationParameters,
     /// True if the cluster or another server supplies further parameters, which are unknown here.
     pub(crate) is_partial: bool,
-    /// The ruleset that the user must name before this Application can fail a run.
+    /// The lowest ruleset that the user must opt into before this Application's findings can fail a run; `None` if they
+    /// can under every ruleset.
     pub(crate) minimum_ruleset: Option<Ruleset>,
 }
 
@@ -71,16 +72,16 @@ pub(crate) fn generate_applications(
 }
 
 impl GeneratedApplication {
-    /// Returns a copy in which the parameters of `other` override those of `self`.
-    fn with_parameters_overridden_by(&self, other: &Self) -> Self {
+    /// Returns a copy in which the parameters of `overrides` replace those of `self`.
+    fn with_parameters_overridden_by(&self, overrides: &Self) -> Self {
         let mut parameters = self.parameters.clone();
-        for (name, value) in &other.parameters {
+        for (name, value) in &overrides.parameters {
             json_patch::merge(parameters.entry(name).or_insert(Value::Null), value);
         }
         Self {
             parameters,
-            is_partial: self.is_partial || other.is_partial,
-            minimum_ruleset: self.minimum_ruleset.max(other.minimum_ruleset),
+            is_partial: self.is_partial || overrides.is_partial,
+            minimum_ruleset: self.minimum_ruleset.max(overrides.minimum_ruleset),
         }
     }
 

@@ -63,14 +63,17 @@ impl DeployedIgnores {
     }
 }
 
-/// Lists the canonical paths of the manifest folders that a Flux or Argo CD object in `file` deploys.
+/// Lists the canonical folders that a Flux or Argo CD object, written in `object_file`, deploys. Helm charts and the
+/// repository's root are omitted.
 pub(crate) fn list_deployed_folders(
     document: &ManifestDocument,
     object: &YamlLayer,
-    file: &str,
+    object_file: &str,
     boundary: &PathBoundary,
 ) -> Vec<PathBuf> {
-    let Some(file_folder) = ReadablePath::new(&parent_folder(Path::new(file)), boundary) else { return Vec::new() };
+    let Some(file_folder) = ReadablePath::new(&parent_folder(Path::new(object_file)), boundary) else {
+        return Vec::new();
+    };
     let sources = if document.name.group() == FLUX_GROUP {
         vec!["spec".to_owned()]
     } else {

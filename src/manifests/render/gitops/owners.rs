@@ -20,8 +20,8 @@ use crate::manifests::render::sources::signs::is_gitops_release_kind;
 use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 
-/// The maximum number of deployment chains for one file. A limit is needed because GitOps objects may deploy each
-/// other.
+/// The maximum number of chains listed for one file, where a chain is a Flux or Argo CD object that deploys the file,
+/// that object's own deployer, and so on. A limit is needed because such objects may deploy each other.
 const MAX_CHAINS: usize = 1024;
 
 /// All Flux and Argo CD objects of a project that deploy other objects.
@@ -126,8 +126,8 @@ impl<'a> DeployingObjects<'a> {
         &self.all
     }
 
-    pub(crate) fn list_with_same_kind_and_name(&self, owner: DeployingObject) -> Vec<DeployingObject<'a>> {
-        self.all.iter().copied().filter(|other| other.has_same_kind_and_name(owner)).collect()
+    pub(crate) fn list_with_same_kind_and_name(&self, deployer: DeployingObject) -> Vec<DeployingObject<'a>> {
+        self.all.iter().copied().filter(|other| other.has_same_kind_and_name(deployer)).collect()
     }
 
     pub(crate) fn list_installed_releases(&self) -> Vec<InstalledRelease> {
@@ -202,17 +202,19 @@ impl<'a> DeployingObjects<'a> {
         deployers
     }
 
-    /// Returns true if `folder` was built with the Kustomize options of `owner`.
-    fn is_folder_built_with_options_of(&self, owner: DeployingObject, folder: &Path) -> bool {
+    /// Returns true if `folder` was built with the Kustomize options of the Flux or Argo CD object `deploying_object`.
+    fn is_folder_built_with_options_of(&self, deploying_object: DeployingObject, folder: &Path) -> bool {
         let mut deployers = self.overlays.rendered.iter().filter_map(|(overlay, _)| overlay.deployer.as_ref());
-        deployers
-            .any(|deployer| deployer.folder.canonical == folder && deployer.was_read_from(owner.document, owner.set))
+        deployers.any(|deployer| {
+            deployer.folder.canonical == folder
+                && deployer.was_read_from(deploying_object.document, deploying_object.set)
+        })
     }
 
-    /// Lists the objects that deploy `start` or its nearest deployed ancestor folder. The list is empty if a
-    /// kustomization in between omits `file`.
-    fn list_deployers_of_nearest_folder(&self, start: &Path, file: &Path) -> &[DeployingObject<'a>] {
-        for folder in start.ancestors().take_while(|folder| !self.kustomization_omits_file(folder, file)) {
+    /// Lists the Flux or Argo CD objects that deploy `start_path` or its nearest deployed ancestor folder. The list is
+    /// empty if a kustomization in between does not include `file`.
+    fn list_deployers_of_nearest_folder(&self, start_path: &Path, file: &Path) -> &[DeployingObject<'a>] {
+        for folder in start_path.ancestors().take_while(|folder| !self.kustomization_omits_file(folder, file)) {
             if let Some(owners) = self.by_folder.get(folder) {
                 return owners;
             }
@@ -233,9 +235,9 @@ impl<'a> DeployingObjects<'a> {
             && self.list_deployers_of_file(set, file).is_empty()
     }
 
-    /// Lists the Flux or Argo CD objects that deploy `owner` itself.
-    pub(crate) fn list_deployers_of_object(&self, owner: DeployingObject) -> Vec<DeployingObject<'a>> {
-        self.list_deployers_of_file(owner.set, &owner.document.file)
+    /// Lists the Flux or Argo CD objects that deploy another such object, `deployed_object`.
+    pub(crate) fn list_deployers_of_object(&self, deployed_object: DeployingObject) -> Vec<DeployingObject<'a>> {
+        self.list_deployers_of_file(deployed_object.set, &deployed_object.document.file)
     }
 
     /// Lists the chains of GitOps objects that lead to a file. In a chain, the first object deploys the file and each
@@ -257,19 +259,20 @@ impl<'a> DeployingObjects<'a> {
         chains
     }
 
-    /// Collects the objects that `owner` deploys. Objects without a namespace, as from an overlay that was not built,
-    /// get `default_namespace`.
+    /// Collects the objects that the Flux or Argo CD object `deployer` deploys; empty if `deployer` is `None`. Objects
+    /// without a namespace, as from an overlay that was not built, get `default_namespace`.
     pub(crate) fn collect_deployed_objects(
         &self,
-        owner: Option<DeployingObject<'a>>,
+        deployer: Option<DeployingObject<'a>>,
         project: &Project,
         default_namespace: &str,
     ) -> ManifestSet {
         let mut documents = Vec::new();
         for set in project.manifest_sets() {
             for file_documents in set.documents().chunk_by(|first, second| first.file == second.file) {
-                if owner.is_some_and(|owner| self.list_deployers_of_file(set, &file_documents[0].file).contains(&owner))
-                {
+                if deployer.is_some_and(|deployer| {
+                    self.list_deployers_of_file(set, &file_documents[0].file).contains(&deployer)
+                }) {
                     documents.extend_from_slice(file_documents);
                 }
             }

@@ -36,10 +36,11 @@ pub(crate) struct UnappliedKustomizeOptions(Vec<PatchedFolder>);
 struct PatchedFolder {
     /// The Flux Kustomization or Argo CD Application that deploys the folder.
     owner: ManifestDocument,
-    /// The canonical paths of the folder, its components, and the bases that they use.
+    /// The canonical paths of the deployed folder, its Kustomize components, and the Kustomize bases that they use.
     paths: BTreeSet<PathBuf>,
     targets: Vec<PatchTarget>,
-    /// The names of the options other than patches and components. These options change no value that a fix depends on.
+    /// The names of the unapplied Kustomize options other than patches and components. They change no value that a fix
+    /// depends on.
     other_options: Vec<String>,
 }
 
@@ -54,14 +55,15 @@ struct PatchTarget {
 impl UnappliedKustomizeOptions {
     pub(crate) fn from_manifest_sets<'a>(
         sets: impl Iterator<Item = &'a ManifestSet>,
-        applied: &AppliedDeployers,
+        applied_deployers: &AppliedDeployers,
         boundary: &PathBoundary,
     ) -> Self {
         let mut folders = Vec::new();
         for set in sets {
             for kind in ["Kustomization", "Application", "ApplicationSet"] {
                 folders.extend(
-                    set.documents_of_kind(kind).flat_map(|document| read_patched_folders(document, applied, boundary)),
+                    set.documents_of_kind(kind)
+                        .flat_map(|document| read_patched_folders(document, applied_deployers, boundary)),
                 );
             }
         }
@@ -140,7 +142,7 @@ impl UnappliedKustomizeOptions {
 /// Reads the folders that a Flux or Argo CD object patches. The list is empty for an object of another API group.
 fn read_patched_folders(
     document: &ManifestDocument,
-    applied: &AppliedDeployers,
+    applied_deployers: &AppliedDeployers,
     boundary: &PathBoundary,
 ) -> Vec<PatchedFolder> {
     let object = YamlLayer::new(document.load_object().clone(), None);
@@ -149,7 +151,13 @@ fn read_patched_folders(
         "kustomize.toolkit.fluxcd.io" => {
             let spec = object.subtree_at_path("spec");
             folders.extend(spec.and_then(|spec| {
-                PatchedFolder::from_kustomize_options(document, &spec.scalar_text_at("path"), &spec, applied, boundary)
+                PatchedFolder::from_kustomize_options(
+                    document,
+                    &spec.scalar_text_at("path"),
+                    &spec,
+                    applied_deployers,
+                    boundary,
+                )
             }));
         }
         "argoproj.io" => {
@@ -162,7 +170,7 @@ fn read_patched_folders(
                     document,
                     &source.scalar_text_at("path"),
                     &fields,
-                    applied,
+                    applied_deployers,
                     boundary,
                 ));
             }
@@ -173,12 +181,13 @@ fn read_patched_folders(
 }
 
 impl PatchedFolder {
-    /// Returns `None` if `options` contains no unapplied Kustomize option, or if `path` is not in this repository.
+    /// Reads the Kustomize `options` with which a Flux or Argo CD object deploys the folder `path`. Returns `None` if
+    /// there is no option that Plimsoll left unapplied, or if `path` is not in this repository.
     fn from_kustomize_options(
         owner: &ManifestDocument,
         path: &str,
         options: &YamlLayer,
-        applied: &AppliedDeployers,
+        applied_deployers: &AppliedDeployers,
         boundary: &PathBoundary,
     ) -> Option<Self> {
         let components = options.list_items_at("components");
@@ -202,7 +211,7 @@ impl PatchedFolder {
             .resolve_from_repository_root(known)?;
         // Every repository has a root folder, so a path to the root may refer to another repository.
         let is_top = known.trim_matches(['.', '/']).is_empty();
-        if applied.contains(&(owner.name.clone(), folder.canonical.clone())) || is_top && targets.is_empty() {
+        if applied_deployers.contains(&(owner.name.clone(), folder.canonical.clone())) || is_top && targets.is_empty() {
             return None;
         }
         let components = components.iter().filter_map(|component| folder.join_existing(component.value.as_str()?));
@@ -295,7 +304,8 @@ pub(crate) fn may_match_target_pattern(pattern: &str, text: &str) -> bool {
         || Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(text))
 }
 
-/// Returns false only if a `key=value` of the selector is certainly not among the labels.
+/// Returns true if a Kustomize patch's label `selector` may match `labels`; false only if a `key=value` of the selector
+/// is certainly not among them.
 pub(crate) fn may_match_label_selector(selector: &str, labels: &BTreeMap<String, String>) -> bool {
     let mut required = selector.split(',').filter(|term| !term.contains("!=")).filter_map(|term| term.split_once('='));
     is_template_placeholder(selector)

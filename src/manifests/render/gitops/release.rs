@@ -25,18 +25,19 @@ use crate::yaml::Location;
 
 /// One Helm release that a manifest declares, such as a Flux HelmRelease or a source of an Argo CD Application.
 pub(crate) struct DeclaredRelease {
-    /// The strength of the evidence that the release runs Redis. It is complete only after
-    /// [`Self::compute_redis_evidence`].
+    /// The likelihood that the Helm release runs Redis. It is complete only after
+    /// [`Self::compute_and_cache_redis_likelihood`].
     pub(crate) redis_evidence: RedisLikelihood,
     /// The name or path of the release's chart, as the manifest writes it.
     pub(crate) chart_address: String,
-    /// The Helm values written in the installing object; `None` once [`Self::compute_redis_evidence`] has consumed
-    /// them.
+    /// The Helm values written in the HelmRelease or Application; `None` once
+    /// [`Self::compute_and_cache_redis_likelihood`] has consumed them.
     pub(crate) inline_values: Option<Vec<YamlLayer>>,
     pub(crate) invocation: Result<HelmInvocation, RenderError>,
-    /// The release's chart, which may be known even if the values are not.
+    /// The release's chart, which may be known even if the values are not; `None` if the chart could not be resolved.
     pub(crate) chart: Option<ChartSource>,
-    /// The ruleset that the user must name before this release can fail a run.
+    /// The lowest ruleset that the user must opt into before this release's findings can fail a run; `None` if they can
+    /// under every ruleset.
     pub(crate) minimum_ruleset: Option<Ruleset>,
     /// The object that installs the release, such as a Flux HelmRelease, if there is such an object.
     pub(crate) installer: Option<YamlLayer>,
@@ -69,7 +70,7 @@ impl DeclaredRelease {
         }
     }
 
-    /// Estimates, stores and returns the evidence that the release runs Redis. This reads the whole chart, so it is
+    /// Estimates, stores and returns the likelihood that the release runs Redis. This reads the whole chart, so it is
     /// deferred until the release is needed.
     pub(crate) fn compute_redis_evidence(&mut self) -> RedisLikelihood {
         let Some(values) = self.inline_values.take() else { return self.redis_evidence };
@@ -119,13 +120,14 @@ impl DeclaredRelease {
         self.installer.as_ref().map(|installer| read_ignored_rules(&installer.value)).unwrap_or_default()
     }
 
-    /// Returns the purpose that the annotation on the release's installing object declares.
+    /// Returns the purpose that the annotation on the release's HelmRelease or Application declares; `None` if the
+    /// annotation is missing or invalid.
     pub(crate) fn read_declared_purpose(&self) -> Option<Purpose> {
         self.installer.as_ref()?.value.pointer("/metadata/annotations")?.get(PURPOSE)?.as_str()?.parse().ok()
     }
 
-    /// Sets the chart if the release has no Helm invocation. Such a release is not rendered, so the chart's contents
-    /// decide if it is reported.
+    /// Sets the release's chart if no `helm template` call could be built for the release. Such a release is not
+    /// rendered, so the chart's files decide if it is reported as a possible Redis.
     pub(crate) fn with_fallback_chart(mut self, chart: Option<ChartSource>) -> Self {
         if self.invocation.is_err() {
             self.chart = chart;
@@ -142,13 +144,14 @@ pub(crate) struct ChartInstaller<'a> {
     /// The sets of manifests to search for referenced objects, starting with the installing object's own set.
     pub(crate) sets: &'a [&'a ManifestSet],
     pub(crate) boundary: &'a PathBoundary,
-    /// The kustomizations that were not built.
+    /// The `kustomization.yaml` files that Kustomize was not run on. Their `configMapGenerator` may supply Helm values.
     pub(crate) unbuilt_kustomizations: &'a [ReadablePath],
 }
 
 impl ChartInstaller<'_> {
-    /// Finds an object that the installing object refers to. An unset namespace matches every namespace, because Flux
-    /// or Kustomize sets it later.
+    /// Finds an object that this HelmRelease or Application refers to, preferring the nearest file. An empty
+    /// `namespace` means the referring object's own. An unset namespace matches every namespace, because Flux or
+    /// Kustomize sets it later.
     pub(crate) fn find_object(&self, kind: &str, namespace: &str, name: &str) -> Option<YamlLayer> {
         let namespace = if namespace.is_empty() { self.name.namespace.as_str() } else { namespace };
         for set in self.sets {

@@ -27,7 +27,8 @@ pub(crate) struct DeployerWithUnappliedFields<'a> {
     pub(crate) folders: Vec<PathBuf>,
 }
 
-/// Returns a note if a release that may run Redis was rendered without some fields of its installing object.
+/// Returns a note if a Helm release that may run Redis was rendered without applying some fields of its HelmRelease or
+/// Application; `None` otherwise.
 pub(crate) fn report_unapplied_release_fields(job: &HelmJob, rendering: &ManifestSet) -> Option<Diagnostic> {
     let fields = list_unapplied_fields(&job.release.installer.as_ref()?.value);
     if fields.is_empty() || (!job.release.redis_evidence.is_server_likely() && rendering.redis_workloads().is_empty()) {

@@ -107,8 +107,8 @@ impl FluxVariables {
         if name.is_empty() || has_default || may_be_set { None } else { Some(name) }
     }
 
-    /// Parses `NAME}` or `NAME:=default}` at the start of `text`, and returns the variable's value and the text after
-    /// the brace.
+    /// Parses a Flux variable, `NAME}` or `NAME:=default}`, at the start of `text`. Returns its value and the text
+    /// after the brace; `None` if the value is unknown or undefined.
     fn expand_leading_variable<'a>(&'a self, text: &'a str) -> Option<(&'a str, &'a str)> {
         let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let (operation, after) = rest.split_at(rest.find(['}', '$', '\n'])?);
