@@ -1,7 +1,7 @@
 //! Masks the actions of a Go template, so that the YAML around them parses. Every byte keeps its position.
 
-/// The first underscores of a masked Go template action that prints a value. Even the shortest action is longer than
-/// this.
+/// The underscores that show where a Go template action (`{{ … }}`) that prints a value was overwritten. Every such
+/// action is longer than this string, so a search for the string finds them all.
 pub(crate) const ACTION_MASK: &str = "____";
 /// The keywords that begin Go template actions which print no text at their own position.
 const CONTROL_KEYWORDS: [&str; 7] = ["if", "else", "end", "range", "with", "define", "/*"];
@@ -37,7 +37,8 @@ fn action_prints_value(action: &str) -> bool {
     !CONTROL_KEYWORDS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
 }
 
-/// Returns true if a YAML scalar whose template actions are masked could render as `rendered`.
+/// Returns true if the YAML scalar `masked`, in which underscores replace the Go template actions, could render as
+/// `rendered`.
 pub(crate) fn masked_text_may_render_as(masked: &str, rendered: &str) -> bool {
     let pieces: Vec<&str> = masked.split(ACTION_MASK).collect();
     let [first, middle @ .., last] = pieces.as_slice() else { return masked == rendered };

@@ -20,8 +20,8 @@ impl Capabilities {
         }
     }
 
-    /// Returns the matching options for `helm template`. If `--kube-version` is passed twice, Helm uses the later
-    /// option.
+    /// Returns the `--kube-version` and `--api-versions` options for `helm template`. If `--kube-version` is passed
+    /// twice, Helm uses the later option.
     pub(in crate::manifests::render) fn to_helm_arguments(&self) -> Vec<String> {
         let version = self.kube_version.iter().map(|version| format!("--kube-version={version}"));
         version.chain(self.api_versions.iter().map(|api| format!("--api-versions={api}"))).collect()

@@ -58,8 +58,8 @@ impl ChartSource {
         }
     }
 
-    /// Makes all local charts of one folder share one entry of `caches`, since each environment has its own release of
-    /// the same chart.
+    /// Makes this local chart use the entry for its folder in `caches`, so that a chart with a release in each
+    /// environment has its files scanned only once.
     pub(crate) fn share_scan_cache(&mut self, caches: &mut BTreeMap<PathBuf, Arc<ChartScanCache>>) {
         if let Self::Local(chart) = self {
             chart.scan_cache = Arc::clone(caches.entry(chart.folder.canonical.clone()).or_default());
@@ -89,7 +89,8 @@ impl ChartSource {
         }
     }
 
-    /// Lists one assumption for each chart that was substituted for this chart or for one of its dependencies.
+    /// Lists, for each chart that was used in place of this chart or of a dependency, the assumption that both render
+    /// the same objects.
     pub(crate) fn list_stand_in_assumptions(&self, tools: &RenderTools) -> Vec<RenderAssumption> {
         let (mut assumptions, mut visited) = (Vec::new(), BTreeSet::new());
         // Each pending chart is paired with the name and aliases of the top chart's dependency that contains it.
@@ -234,7 +235,7 @@ impl LocalChart {
         Ok(folder)
     }
 
-    /// Returns the strength of the evidence that the chart runs Redis. The result is cached.
+    /// Returns the likelihood that the chart runs Redis, estimated from its files. The result is cached.
     pub(crate) fn redis_evidence(&self) -> RedisLikelihood {
         *self.scan_cache.redis_evidence.get_or_init(|| self.scan_files_for_redis_evidence())
     }
@@ -242,7 +243,8 @@ impl LocalChart {
     fn scan_files_for_redis_evidence(&self) -> RedisLikelihood {
         let names = self.dependencies.iter().map(|dependency| &dependency.name).chain([&self.name]);
         let mut evidence = names.map(|name| RedisLikelihood::from_name(name)).max().unwrap_or_default();
-        // A dependency may bundle Redis, and a broken Chart.yaml hides the name.
+        // Any dependency may bundle Redis, so it is faint evidence. An empty name means that `Chart.yaml` is broken, so
+        // its text is searched instead.
         if !self.dependencies.is_empty() {
             evidence = evidence.max(RedisLikelihood::Faint);
         } else if self.name.is_empty() {

@@ -14,7 +14,7 @@ use crate::manifests::render::sources::paths::ReadablePath;
 
 pub(crate) struct StandaloneChartPlanner<'a> {
     pub(crate) options: &'a RenderOptions,
-    /// The folders of the charts that releases install.
+    /// The folders of the local charts that a HelmRelease, Application or other release in the repository installs.
     pub(crate) installed_chart_folders: &'a BTreeSet<PathBuf>,
 }
 

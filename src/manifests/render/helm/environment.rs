@@ -24,8 +24,8 @@ const COMMON_FILE_WORDS: [&str; 6] = ["base", "common", "default", "defaults", "
 /// Words in the name of a values file which mean that the file describes no environment.
 const NON_ENVIRONMENT_WORDS: [&str; 9] =
     ["ci", "enc", "example", "lint", "sample", "schema", "secret", "secrets", "sops"];
-/// Further words in a file's name which mean that the file describes no environment. They don't apply to an "app of
-/// apps" chart.
+/// Words in the path of a values file that mark it as a sample, template or test rather than an environment. They are
+/// not checked for an "app of apps" chart.
 const SAMPLE_WORDS: [&str; 8] = ["dist", "docs", "e2e", "examples", "samples", "template", "tests", "tpl"];
 const PRODUCTION: [&str; 4] = ["live", "prd", "prod", "production"];
 const STAGES: [&str; 19] = [
@@ -107,8 +107,8 @@ pub(crate) enum ChartKind {
 
 impl GuessedEnvironment {
     /// Lists the environments of an "app of apps" chart. The chart's default values count as an environment if
-    /// `keeps_defaults` is true, or if they may be deployed unchanged.
-    pub(crate) fn list_for_app_of_apps_chart(chart: &LocalChart, keeps_defaults: bool) -> Vec<Self> {
+    /// `always_includes_defaults` is true, or if they may be deployed unchanged.
+    pub(crate) fn list_for_app_of_apps_chart(chart: &LocalChart, always_includes_defaults: bool) -> Vec<Self> {
         let mut files = find_values_files(chart, &APP_OF_APPS_PATTERNS);
         let shared: Vec<ReadablePath> = files
             .extract_if(.., |(path, _)| path_contains_any_word(path, &COMMON_FILE_WORDS))
@@ -116,7 +116,7 @@ impl GuessedEnvironment {
             .collect();
         let new = |files| Self { chart: chart.folder.clone(), files, kind: ChartKind::AppOfApps };
         let mut environments = Vec::new();
-        if keeps_defaults || !environments_replace_defaults(chart, &files) {
+        if always_includes_defaults || !environments_replace_defaults(chart, &files) {
             environments.push(new(Vec::new()));
         }
         for (_, file) in files {
@@ -130,10 +130,10 @@ impl GuessedEnvironment {
     pub(crate) fn list_for_ordinary_chart(
         chart: &LocalChart,
         external_files: &[ReadablePath],
-        keeps_defaults: bool,
+        always_includes_defaults: bool,
     ) -> Vec<Self> {
         let is_copy = !external_files.is_empty()
-            && (is_third_party_chart(chart) || (!keeps_defaults && is_redis_server_name(&chart.name)));
+            && (is_third_party_chart(chart) || (!always_includes_defaults && is_redis_server_name(&chart.name)));
         let kind = if is_copy { ChartKind::ThirdPartyCopy } else { ChartKind::UserChart };
         let mut candidates = if is_copy { Vec::new() } else { find_environment_values_files(chart) };
         candidates.extend(external_files.iter().map(|file| (chart.folder.relative_path_to(file), file.clone())));
@@ -143,7 +143,8 @@ impl GuessedEnvironment {
         files.sort_by(|(first, _), (second, _)| first.cmp(second));
         let new = |files| Self { chart: chart.folder.clone(), files, kind };
         let mut environments = Vec::new();
-        if !files.is_empty() && !is_copy && (keeps_defaults || !environments_replace_defaults(chart, &files)) {
+        if !files.is_empty() && !is_copy && (always_includes_defaults || !environments_replace_defaults(chart, &files))
+        {
             environments.push(new(Vec::new()));
         }
         for (path, file) in files {
@@ -154,8 +155,8 @@ impl GuessedEnvironment {
         environments
     }
 
-    /// Returns a note that states which values files the chart is assumed to be deployed with. The note is shown on the
-    /// last file.
+    /// Returns a note that states which values files the chart is assumed to be deployed with, to be shown on the last
+    /// file. Returns `None` for an "app of apps" chart, and if there is no file.
     pub(crate) fn format_assumption_note(&self) -> Option<String> {
         if self.kind == ChartKind::AppOfApps {
             return None;

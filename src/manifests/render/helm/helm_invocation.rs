@@ -65,7 +65,8 @@ pub(crate) struct HelmInvocation {
     pub(crate) caveats: RenderCaveats,
     /// Edited file contents that replace the chart's files on disk, by canonical path.
     pub(crate) edited_files: BTreeMap<PathBuf, Arc<str>>,
-    /// True if the chart is rendered as far as possible when values that the user's CI pipeline passes are missing.
+    /// True if Helm is retried with placeholder values, and without failing templates that are unrelated to Redis, when
+    /// the chart needs values that only the user's CI pipeline passes.
     pub(crate) tolerates_missing_values: bool,
 }
 
@@ -358,8 +359,8 @@ impl HelmInvocation {
         error.replace_temporary_path(&temporary_folder.join("chart"), &chart_folder.display_name())
     }
 
-    /// Reads the chart's files and values into an `Origin`, which traces findings in the rendering back to the user's
-    /// files.
+    /// Reads the chart's files and values into a `RenderingOrigin`, which traces findings in the rendering back to the
+    /// user's files.
     pub(crate) fn build_rendering_origin(&self, release_location: Location) -> RenderingOrigin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
         let mut origin = RenderingOrigin {
@@ -410,12 +411,12 @@ impl ValuesArgument {
     }
 
     /// Returns a `--set` assignment of the scalar in `value` to `key_path`, or a `--set-string` assignment if
-    /// `is_string` is true.
-    pub(crate) fn from_key_and_value(key_path: &str, value: YamlLayer, is_string: bool) -> Self {
+    /// `uses_set_string` is true.
+    pub(crate) fn from_key_and_value(key_path: &str, value: YamlLayer, uses_set_string: bool) -> Self {
         let text = scalar_to_string(&value.value).unwrap_or_default();
         // Helm reads `{a,b}` as a list. Any other comma must be escaped, or it would start the next assignment.
         let text = if text.starts_with('{') && text.ends_with('}') { text } else { text.replace(',', "\\,") };
-        Self::Set(format!("{key_path}={text}"), is_string, value.with_target_path(key_path, '.'))
+        Self::Set(format!("{key_path}={text}"), uses_set_string, value.with_target_path(key_path, '.'))
     }
 }
 

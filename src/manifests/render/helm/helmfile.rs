@@ -86,8 +86,8 @@ impl LiteralHelmfileReleases {
 }
 
 impl Helmfile {
-    /// Returns `None` if the file is no helmfile, or if templating or `helmDefaults` may add inputs to all of its
-    /// releases.
+    /// Reads a helmfile; `None` if the file is not one, or if Go templating or `helmDefaults` may add values or
+    /// post-renderers to all of its releases.
     fn from_file(file: ReadablePath, boundary: &PathBoundary) -> Option<Self> {
         let text = file.read_text().filter(|text| has_releases_key(text) && !template_may_add_or_hide_lines(text))?;
         let documents = YamlLayer::parse_documents(&mask_go_template_actions(&text), file.display_name());
@@ -220,8 +220,8 @@ fn has_only_known_literal_fields(release: &YamlLayer) -> bool {
         })
 }
 
-/// Returns the list under `key`; `None` if several layers define that list, since helmfile's merge order is not
-/// modelled.
+/// Returns the list under `key` in a helmfile release or in a template that it inherits; empty if none defines it.
+/// Returns `None` if several do, since helmfile's merge order is not modelled.
 fn find_list_defined_at_most_once(release_and_templates: &[YamlLayer], key: &str) -> Option<Vec<YamlLayer>> {
     let mut lists =
         release_and_templates.iter().map(|layer| layer.list_items_at(key)).filter(|items| !items.is_empty());

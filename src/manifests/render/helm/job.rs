@@ -32,7 +32,8 @@ pub(crate) struct HelmJob {
     pub(crate) title: String,
     pub(crate) location: Location,
     pub(crate) release: DeclaredRelease,
-    /// The guessed environment that this job renders, or whose rendering declared this job's release.
+    /// The values files, guessed to form an environment such as production, that this job renders or whose rendering
+    /// declared this job's release; `None` if no values were guessed.
     pub(crate) environment: Option<GuessedEnvironment>,
     /// True if the release comes from the default values of an "app of apps" chart, and an environment declares the
     /// same release.
@@ -60,11 +61,11 @@ impl HelmJob {
     }
 
     /// Returns a job for each guessed environment of an "app of apps" chart that was given no values.
-    pub(crate) fn list_jobs_for_app_of_apps_environments(&self, keeps_defaults: bool) -> Vec<Self> {
+    pub(crate) fn list_jobs_for_app_of_apps_environments(&self, always_includes_defaults: bool) -> Vec<Self> {
         let chart = self.release.chart.as_ref().and_then(ChartSource::as_local);
         self.build_job_per_environment(
             chart
-                .map(|chart| GuessedEnvironment::list_for_app_of_apps_chart(chart, keeps_defaults))
+                .map(|chart| GuessedEnvironment::list_for_app_of_apps_chart(chart, always_includes_defaults))
                 .unwrap_or_default(),
         )
     }
@@ -92,7 +93,8 @@ impl HelmJob {
         self.environment.as_ref().is_some_and(|guess| guess.kind == ChartKind::UserChart && !guess.files.is_empty())
     }
 
-    /// Returns a job that renders the same local chart with only its default values.
+    /// Returns a job that renders the same local chart with only its default values; `None` if the chart is remote or
+    /// the release can't be rendered.
     pub(crate) fn with_only_default_values(&self) -> Option<Self> {
         let HelmInvocation { chart, release, namespace, .. } = self.release.invocation.as_ref().ok()?;
         let job = Self::for_standalone_chart(chart.as_local()?, HelmInvocation::new(chart.clone(), release, namespace));
@@ -107,8 +109,8 @@ impl HelmJob {
         chart.iter().chain(invocation.list_values_files().last()).map(|file| file.canonical.clone()).collect()
     }
 
-    /// Returns a `[[chart]]` entry for plimsoll.toml that sets the values whose absence made Helm fail. The user fills
-    /// in the values.
+    /// Returns a `[[chart]]` entry for plimsoll.toml with a `KEY=VALUE` to fill in for each value whose absence made
+    /// Helm fail; `None` if the error names no such value, or if a release installs the chart.
     pub(crate) fn suggest_chart_settings_for_error(&self, render_error: &RenderError) -> Option<ChartEntry> {
         let (RenderError::Failed(error), Ok(invocation), None) =
             (render_error, &self.release.invocation, &self.release.installer)
@@ -139,15 +141,16 @@ impl HelmJob {
         Some(note.with_help(self.environment.as_ref()?.format_settings_advice()))
     }
 
-    /// Returns true if this job comes from a chart's default values, and `other` is the same release in a guessed
-    /// environment.
-    pub(crate) fn is_default_values_version_of(&self, other: &Self) -> bool {
-        let (Some(own), Some(others)) = (&self.environment, &other.environment) else { return false };
+    /// Returns true if this job comes from a chart's default values, and `environment_job` is the same release in a
+    /// guessed environment.
+    pub(crate) fn is_default_values_version_of(&self, environment_job: &Self) -> bool {
+        let (Some(own), Some(others)) = (&self.environment, &environment_job.environment) else { return false };
         if !own.files.is_empty() || others.files.is_empty() {
             return false;
         }
-        let is_same = self.title == other.title
-            || find_local_chart_folder(self).is_some_and(|folder| find_local_chart_folder(other) == Some(folder));
+        let is_same = self.title == environment_job.title
+            || find_local_chart_folder(self)
+                .is_some_and(|folder| find_local_chart_folder(environment_job) == Some(folder));
         is_same && own.chart.canonical == others.chart.canonical
     }
 }
@@ -189,7 +192,8 @@ pub(crate) fn list_remote_charts(job: &HelmJob) -> Vec<RemoteChart> {
     job.release.chart.as_ref().map(ChartSource::list_charts_to_download).unwrap_or_default()
 }
 
-/// Appends to a Helm error the advice on which option would resolve it.
+/// Appends to a Helm error the Plimsoll option that would resolve it, such as `--kube-version` or `--set`. Other errors
+/// are returned unchanged.
 pub(crate) fn append_advice_to_helm_error(render_error: RenderError, job: &HelmJob) -> RenderError {
     let RenderError::Failed(error) = &render_error else { return render_error };
     let advice = if error.contains("requires kubeVersion") {
@@ -249,8 +253,8 @@ pub(crate) fn read_jobs_from_gitops_object(
         for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_used_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }
-        // One template may render the releases of many charts. Their findings point at each chart, or all would point
-        // at that template.
+        // One template may render the releases of many charts. A finding without a precise location is reported at its
+        // release's `Chart.yaml`, or all such findings would point at that one template.
         if is_templated && let Ok(invocation) = &mut release.invocation {
             invocation.fallback_location =
                 invocation.local_chart().map(|chart| chart.chart_yaml_file().first_line_location());

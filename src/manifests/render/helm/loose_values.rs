@@ -51,7 +51,7 @@ pub(crate) type ValuesFilesByChart = BTreeMap<PathBuf, Vec<ReadablePath>>;
 /// A Helm values file that may configure a Redis, and that matches no chart in the repository.
 pub(crate) struct UnpairedValues {
     pub(crate) file: String,
-    /// The well-known public charts that best match the keys of the file.
+    /// The well-known public Helm charts whose values best match the keys of this values file.
     pub(crate) charts: Vec<&'static PublicChart>,
 }
 
@@ -94,7 +94,8 @@ pub(crate) fn pair_values_files_with_charts(
     pairs
 }
 
-/// Drops the values files, such as `common/shop.yaml`, that neither describe an environment nor are shared by one.
+/// Drops a values file, such as `common/shop.yaml`, unless its path contains `values` or an environment such as `prod`,
+/// or it is the shared base of another of the files.
 fn drop_files_used_by_no_environment(files: &mut Vec<ReadablePath>, chart: &LocalChart) {
     let name = |file: &ReadablePath| chart.folder.relative_path_to(file).to_ascii_lowercase();
     let paths: Vec<String> = files.iter().map(name).collect();
@@ -106,8 +107,8 @@ fn drop_files_used_by_no_environment(files: &mut Vec<ReadablePath>, chart: &Loca
     });
 }
 
-/// Finds the chart that fits a values file best, ranked by keys, then by name, then by distance; `None` if two charts
-/// tie.
+/// Finds the chart that fits a values file best: by the fewest keys unknown to the chart, then by the chart's name in
+/// the file's path, then by the nearest folder. Returns `None` if no chart fits or two charts tie.
 fn find_best_chart_for_values_file<'a>(
     file: &ReadablePath,
     text: &str,

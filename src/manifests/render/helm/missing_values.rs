@@ -27,7 +27,7 @@ const TEMPLATE_LOCATION_PATTERN: &str = r#"[^\s"(/]+/((?:charts/[^\s/]+/)*templa
 /// The omitted templates and placeholder values that Helm needed to render a chart with missing values.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct MissingValueWorkarounds {
-    /// Helm's last error.
+    /// The error message of the last failed Helm run; empty if Helm succeeded at once.
     pub(crate) error: String,
     /// The paths of the omitted template files, relative to the chart.
     pub(crate) files: Vec<String>,
@@ -70,7 +70,8 @@ impl MissingValueWorkarounds {
                 self.files.push(path);
                 continue;
             }
-            // No placeholder is added here, since it would hide that the missing dependency supplies the value.
+            // Stop if a chart dependency is missing, because a placeholder would hide that the dependency supplies the
+            // value.
             if self.lacks_dependency && !self.error.contains(HELM_EXECUTION_ERROR_PREFIX) {
                 break;
             }
@@ -87,7 +88,8 @@ impl MissingValueWorkarounds {
         Err(RenderError::Failed(self.error.clone()))
     }
 
-    /// Returns the comment that records these workarounds at the end of a rendering; empty if Helm needed none.
+    /// Returns the YAML comment that records, at the end of a rendering, which templates were omitted and which values
+    /// got placeholders; empty if Helm succeeded at once.
     pub(crate) fn to_trailing_comment(&self) -> String {
         if self.error.is_empty() {
             return String::new();

@@ -17,8 +17,8 @@ use crate::workload::RandomSecretKey;
 
 const REFERENCES: [&str; 3] = ["/secretKeyRef/name", "/secretRef/name", "/secret/secretName"];
 
-/// Returns true if Argo CD deploys a workload that reads a rendered Secret, so that a second rendering is worth its
-/// cost. Helm and Flux are exempt because they let a chart look up its existing Secret.
+/// Returns true if Argo CD deploys a Redis workload that reads a rendered Secret, so that rendering twice to detect a
+/// random password is worth its cost. Helm and Flux are exempt because they let a chart look up its existing Secret.
 pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> bool {
     let secrets: Vec<&str> = set.documents_of_kind("Secret").map(|secret| secret.name.name.as_str()).collect();
     text_at(deployer, "/apiVersion").starts_with("argoproj.io/")
