@@ -14,7 +14,8 @@ pub(super) struct RenderCaveats {
     pub(super) assumptions: Vec<String>,
     /// Notes about differences from the real rendering that rarely change a finding.
     pub(super) notes: Vec<String>,
-    /// The assumptions that a substitute chart renders the same objects as the requested chart.
+    /// One assumption for each chart that was rendered in place of an unavailable chart: that both render the same
+    /// objects.
     pub(super) substitute_chart_assumptions: Vec<RenderAssumption>,
 }
 

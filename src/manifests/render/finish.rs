@@ -15,16 +15,16 @@ use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInp
 use crate::rules::Ruleset;
 
 impl RenderRun<'_> {
-    /// Builds the project from the results of the run. `other_state` describes the other side of a before-and-after
-    /// comparison.
-    pub(super) fn into_project(mut self, other_state: Option<&InputIdentities>) -> Project {
+    /// Builds the project from the results of the rendering run. In a before-and-after comparison, `compared_inputs`
+    /// identifies the inputs of the project's other version; otherwise it is `None`.
+    pub(super) fn into_project(mut self, compared_inputs: Option<&InputIdentities>) -> Project {
         let options = self.options;
         let patches = UnappliedKustomizeOptions::from_manifest_sets(
             self.manifest_sets(),
             &self.overlays.applied_deployers,
             &options.boundary,
         );
-        let unjudged = self.take_unjudged_inputs(other_state);
+        let unjudged = self.take_unjudged_inputs(compared_inputs);
         let Self { renderer, plain, overlays, has_sources, inputs, helmfile_releases, .. } = self;
         Project {
             plain,
@@ -47,9 +47,10 @@ impl RenderRun<'_> {
         }
     }
 
-    fn take_unjudged_inputs(&mut self, other_state: Option<&InputIdentities>) -> UnjudgedInputs {
+    fn take_unjudged_inputs(&mut self, compared_inputs: Option<&InputIdentities>) -> UnjudgedInputs {
         let options = self.options;
-        let is_reached = |trail: &ChangeStatus| options.changed.is_none() || trail.is_affected_by_change(other_state);
+        let is_reached =
+            |trail: &ChangeStatus| options.changed.is_none() || trail.is_affected_by_change(compared_inputs);
         let (reached, unreached) =
             self.renderer.unrendered.drain(..).partition(|unrendered| is_reached(&unrendered.change_status));
         let (mut inputs, mut unchanged) =

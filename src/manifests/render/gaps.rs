@@ -25,7 +25,8 @@ pub(crate) struct CoverageGap {
 
 /// A suggested plimsoll.toml entry that either gets an unchecked input checked or excludes it.
 pub(crate) enum SuggestedSetting {
-    /// A `[[chart]]` entry, so that the chart is judged with the given values.
+    /// A suggested `[[chart]]` entry for plimsoll.toml, which supplies the values that a chart needs to be rendered and
+    /// checked.
     Chart(ChartEntry),
     /// An `exclude` pattern for a folder of tests or examples.
     Sample(String),

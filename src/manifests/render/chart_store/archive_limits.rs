@@ -16,7 +16,7 @@ const MAX_ARCHIVE_DEPTH: usize = 16;
 const MAX_ENTRIES: usize = 20_000;
 const MAX_PATH_BYTES: usize = 4096;
 
-/// The limit that a chart exceeds.
+/// The limit on size, entry count, depth or path length that a Helm chart exceeds.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 pub(crate) enum ExceededChartLimit {
     #[error("it nests folders more than {MAX_FOLDER_DEPTH} deep, which is the limit for a chart")]

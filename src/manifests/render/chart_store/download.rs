@@ -31,10 +31,10 @@ impl DownloadSettings {
     pub(in crate::manifests::render) fn add_advice_to_download_error(
         self,
         chart: &RemoteChart,
-        obstacle: RenderError,
+        render_error: RenderError,
         has_timed_out: bool,
     ) -> RenderError {
-        let RenderError::Failed(error) = obstacle else { return obstacle };
+        let RenderError::Failed(error) = render_error else { return render_error };
         let lower = error.to_ascii_lowercase();
         let cause = if has_timed_out {
             format!(

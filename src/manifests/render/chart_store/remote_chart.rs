@@ -3,9 +3,11 @@
 use super::version::VersionRange;
 use crate::manifests::render::obstacle::redact_credentials_and_quoted_input;
 
-/// The prefix that replaces the URL scheme if only the name of the chart's source object is known.
+/// The prefix of a chart's repository address if its HelmRepository or similar object is not among the manifests. That
+/// object's name follows the prefix, in place of a URL.
 const MISSING_SOURCE_PREFIX: &str = "unread-source:";
-/// The hosts on which the first segment of the URL path names the publisher.
+/// The code hosts and registries on which the first segment of the URL path names a chart's publisher, as in
+/// `github.com/bitnami`.
 const SHARED_HOSTS: [&str; 9] =
     ["github", "githubusercontent", "gitlab", "bitbucket", "codeberg", "ghcr", "docker", "quay", "artifacthub"];
 /// The suffixes that publishers add to their names, as in `bitnamicharts`.

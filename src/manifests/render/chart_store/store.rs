@@ -30,11 +30,11 @@ const MAX_ENTRIES: usize = 100_000;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChartStore {
     charts: Arc<[StoredChart]>,
-    /// The user's cache folder for downloaded charts.
+    /// The user's cache folder for downloaded charts; `None` if downloads are not cached.
     cache: Option<PathBuf>,
 }
 
-/// An unpacked or packaged chart.
+/// A Helm chart that is available on disk, as a folder or an archive.
 #[derive(Debug, Clone)]
 pub(crate) struct StoredChart {
     pub(crate) place: ReadablePath,
@@ -93,7 +93,7 @@ impl ChartStore {
         self.charts = search.charts.into();
     }
 
-    /// Lists the folder of each unpacked chart's newest version.
+    /// Lists the folder of the newest version of each chart, by name and publishers. Archives are omitted.
     pub(in crate::manifests::render) fn list_folders_of_newest_charts(&self) -> Vec<ReadablePath> {
         let mut charts: Vec<&StoredChart> =
             self.charts.iter().filter(|chart| !is_chart_archive(&chart.place)).collect();
@@ -102,8 +102,8 @@ impl ChartStore {
         charts.into_iter().map(|chart| chart.place.clone()).collect()
     }
 
-    /// Finds the canonical folder of the newest unpacked chart with this name; `None` if several publishers have such a
-    /// chart.
+    /// Finds the canonical folder of the newest unpacked chart with this name; `None` if there is no such chart, or if
+    /// several publishers have one.
     pub(crate) fn find_folder_of_newest_chart(&self, chart_name: &str) -> Option<PathBuf> {
         let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == chart_name).collect();
         let mut folders = self.list_folders_of_newest_charts();
@@ -111,7 +111,8 @@ impl ChartStore {
         if folders.len() == 1 { folders.pop().map(|folder| folder.canonical) } else { None }
     }
 
-    /// Chooses the newest available chart in the requested version range, or else the chart with the nearest version.
+    /// Chooses the stored chart that best matches `requested` in publisher and version: the newest in the requested
+    /// range, or else the nearest version. Returns `None` if no stored chart has the name.
     pub(in crate::manifests::render) fn choose_best_match(&self, requested: &RemoteChart) -> Option<ChosenChart> {
         let range = VersionRange::parse(&requested.version);
         let is_allowed = |chart: &StoredChart| range.as_ref().is_some_and(|range| range.allows(&chart.version));
@@ -232,18 +233,18 @@ impl ChartSearch {
 }
 
 impl StoredChart {
-    fn read_from_folder_or_archive(place: &ReadablePath) -> Result<Self, String> {
-        let text = if place.canonical.is_file() {
-            read_chart_yaml(&place.canonical).map_err(|error| describe_bad_archive(&error))?
+    fn read_from_folder_or_archive(chart_path: &ReadablePath) -> Result<Self, String> {
+        let text = if chart_path.canonical.is_file() {
+            read_chart_yaml(&chart_path.canonical).map_err(|error| describe_bad_archive(&error))?
         } else {
-            place.join_existing(CHART).and_then(|file| file.read_text()).ok_or("its Chart.yaml can't be read")?
+            chart_path.join_existing(CHART).and_then(|file| file.read_text()).ok_or("its Chart.yaml can't be read")?
         };
         let documents = YamlLayer::new(Arc::new(Value::from(text)), None).parse_embedded_yaml();
         let fields = documents.first().ok_or("its Chart.yaml is empty or is not valid YAML")?;
         let name = fields.scalar_text_at("name");
         let version = parse_version(&fields.scalar_text_at("version")).filter(|_| !name.is_empty());
         let version = version.ok_or("its Chart.yaml needs a name, and a version such as 1.2.3")?;
-        Ok(Self { place: place.clone(), name, version, publishers: list_publishers(fields) })
+        Ok(Self { place: chart_path.clone(), name, version, publishers: list_publishers(fields) })
     }
 }
 

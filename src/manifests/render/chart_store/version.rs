@@ -1,5 +1,5 @@
-//! Parses chart versions and version ranges as Helm does: `1.2.3`, `1.x`, `~1.2`, `>=1.2 <2`, `1.2 - 1.4`, `1.x ||
-//! 3.x`.
+//! Parses chart versions and version ranges as Helm does:
+//! `1.2.3`, `1.x`, `~1.2`, `>=1.2 <2`, `1.2 - 1.4`, `1.x || 3.x`.
 
 use semver::{Comparator, Op, Version};
 
@@ -25,8 +25,8 @@ struct VersionCondition {
 }
 
 impl VersionRange {
-    /// Parses a version range; `None` for other text, such as the tag `stable`. An empty text accepts every stable
-    /// version.
+    /// Parses a range of chart versions; `None` if `text` is not a range, such as the tag `stable`. An empty text
+    /// accepts every version that is not a prerelease.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let text = text.split('@').next().unwrap_or_default();
         Some(Self { alternatives: text.split("||").map(parse_conditions).collect::<Option<_>>()? })
@@ -51,7 +51,8 @@ impl VersionRange {
         !self.allows(&Version::new(u64::MAX, 0, 0))
     }
 
-    /// Returns the first version that is written in the range, with zeros for missing numbers.
+    /// Returns the first version that is written in the range, with zeros for missing numbers; `None` for a range such
+    /// as `*`.
     pub(crate) fn first_mentioned_version(&self) -> Option<Version> {
         let Comparator { major, minor, patch, .. } = &self.alternatives.iter().flatten().next()?.comparator;
         Some(Version::new(*major, minor.unwrap_or(0), patch.unwrap_or(0)))
