@@ -10,9 +10,10 @@ pub(super) struct RenderAssumption {
     pub(super) text: String,
     /// True if the assumption is that a substitute chart renders the same objects as the requested chart.
     pub(super) is_about_substitute_chart: bool,
-    /// If set, the assumption applies only to the chart with this number in a Kustomize overlay's `helmCharts`.
+    /// The number of the entry in a Kustomize overlay's `helmCharts` to which the assumption is limited; `None` for no
+    /// such limit.
     pub(super) chart_number: Option<usize>,
-    /// If not empty, the assumption applies only to the chart dependency that has one of these names.
+    /// The name and aliases of the chart dependency to which the assumption is limited; empty for no such limit.
     pub(super) dependency_names: Vec<String>,
 }
 

@@ -23,15 +23,15 @@ pub(crate) struct BaseCheckout {
 }
 
 impl BaseCheckout {
-    /// Uses `base_folder` as the base checkout for the git repository that contains `checked`, or else for the working
-    /// directory.
-    pub(crate) fn new(base_folder: &Path, checked: &Path) -> io::Result<Self> {
+    /// Uses `base_folder` as the base checkout for the git repository that contains `checked_path`, or else for the
+    /// working directory.
+    pub(crate) fn new(base_folder: &Path, checked_path: &Path) -> io::Result<Self> {
         fs::read_dir(base_folder)?;
         let working = fs::canonicalize(".")?;
-        let real = fs::canonicalize(checked).unwrap_or_else(|_| working.clone());
-        let checked = find_repository_root(&real).map_or(working, Path::to_owned);
+        let real = fs::canonicalize(checked_path).unwrap_or_else(|_| working.clone());
+        let checked_root = find_repository_root(&real).map_or(working, Path::to_owned);
         Ok(Self {
-            checked_root: checked,
+            checked_root,
             folder: fs::canonicalize(base_folder)?,
             former_names: BTreeMap::new(),
             is_temporary: false,
@@ -64,8 +64,8 @@ impl BaseCheckout {
         if version == path || real.starts_with(&self.folder) { Some(version) } else { None }
     }
 
-    /// Copies a file from the repository under check to `destination` in the base checkout. Symlinks are never
-    /// followed.
+    /// Copies to `destination` in the base checkout the file at the same relative path in the working tree. Returns
+    /// `None` if the copy fails or either path has a symlink.
     pub(super) fn copy_file_from_working_tree(&self, destination: &Path) -> Option<()> {
         let source = self.checked_root.join(destination.strip_prefix(&self.folder).ok()?);
         let is_regular_file = source.is_file()
@@ -78,8 +78,8 @@ impl BaseCheckout {
         io::copy(&mut fs::File::open(source).ok()?, &mut fs::File::create_new(destination).ok()?).ok().map(drop)
     }
 
-    /// Finds the path that a renamed file or folder has in the base checkout. For a folder, the path is derived from
-    /// the renames of its files.
+    /// Finds the path that a renamed file or folder has in the base checkout; `None` if it was not renamed. For a
+    /// folder, the path is derived from the renames of its files.
     fn find_path_before_rename(&self, path: &Path) -> Option<&Path> {
         for (name, former) in &self.former_names {
             if let Ok(below) = name.strip_prefix(path)

@@ -10,7 +10,8 @@ use super::workload::ManifestWorkload;
 use crate::kubernetes::Kind;
 use crate::policy::Policies;
 
-/// A batch with this many workloads takes no further namespace.
+/// The number of workloads at which an audit closes a batch of namespaces. A namespace is never split, so a batch may
+/// be larger.
 const WORKLOADS_PER_BATCH: usize = 256;
 
 /// The documents in a group of namespaces that may be Redis workloads.
@@ -51,7 +52,7 @@ impl ManifestSet {
         batches
     }
 
-    /// Reads the Redis workloads of a batch.
+    /// Parses the documents of a batch of namespaces, and returns the Redis workloads among them.
     pub(crate) fn read_workloads_of_batch(
         &self,
         batch: &WorkloadBatch,

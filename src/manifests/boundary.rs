@@ -10,8 +10,9 @@ use std::sync::Arc;
 pub(crate) struct PathBoundary(Arc<[PathBuf]>);
 
 impl PathBoundary {
-    /// Allows the git repository that contains each path, or the path itself if it is in no repository. Outside a
-    /// repository, standard input and a file in the working directory allow the whole working directory.
+    /// Creates the set of paths that a run may use: the git repository that contains each of `paths`, or the path
+    /// itself if it is in no repository. Outside a repository, `-` (standard input) or a file directly in the working
+    /// directory allows the whole working directory.
     pub(crate) fn from_enclosing_repositories<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Self {
         let working = fs::canonicalize(".").unwrap_or_default();
         let mut roots = Vec::new();
@@ -30,7 +31,7 @@ impl PathBoundary {
         Self(roots.into())
     }
 
-    /// Creates a boundary that allows only one canonical folder.
+    /// Allows access to only one canonical folder and its contents.
     pub(super) fn from_folder(canonical_folder: PathBuf) -> Self {
         Self(Arc::new([canonical_folder]))
     }
@@ -47,7 +48,7 @@ impl PathBoundary {
     }
 }
 
-/// Returns the root of the git repository that contains a canonical path.
+/// Returns the root of the git repository that contains a canonical path; `None` if the path is in no repository.
 pub(crate) fn find_repository_root(canonical_path: &Path) -> Option<&Path> {
     canonical_path.ancestors().find(|folder| folder.join(".git").exists())
 }

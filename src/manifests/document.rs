@@ -36,9 +36,10 @@ pub(crate) struct ManifestDocument {
     pub(super) is_affected_by_change: bool,
     /// The parsed object. If the object was not kept in memory, this is empty until first use.
     pub(super) value: OnceLock<Arc<Value>>,
-    /// The hashes of a Service's selector labels, set only if the parsed Service was not kept in memory.
+    /// The hashes of a Service's selector labels; empty for other kinds, and if the parsed Service was kept in memory.
     pub(super) selector_hashes: Box<[u64]>,
-    /// A workload's connections as a client, set only if the parsed workload was not kept in memory.
+    /// The hosts that a workload connects to as a possible Redis client, saved if the parsed workload is dropped from
+    /// memory. If `None`, they are read from the object.
     pub(super) client: Option<Box<ClientFacts>>,
     /// The file or text from which the object was read.
     pub(super) source: Arc<DocumentSource>,
@@ -59,7 +60,8 @@ pub(crate) enum DocumentSource {
     Text(String),
     /// One object of a cluster as JSON text, which takes a tenth of the memory of the parsed object.
     ClusterJson(Box<str>),
-    /// One item of a large List. The document's `part` and `path` are relative to the start of the item.
+    /// One item of a large Kubernetes `List` that is parsed item by item. The byte range and YAML path of a document
+    /// with this source are relative to the start of the item.
     Item(Box<ListItem>),
 }
 
@@ -153,7 +155,8 @@ impl ManifestDocument {
         }
     }
 
-    /// Returns true if the whole object is in memory, parsed or as JSON text, and false if only its name is.
+    /// Returns true if the whole object is in memory, parsed or as JSON text; false if it must be read again from its
+    /// source.
     pub(super) fn is_object_in_memory(&self) -> bool {
         self.value.get().is_some() || matches!(*self.source, DocumentSource::ClusterJson(_))
     }
@@ -190,12 +193,13 @@ impl ManifestDocument {
     }
 
     /// Returns the template path from Helm's `# Source:` comment above the object, such as
-    /// `shop/charts/redis/templates/a.yaml`.
+    /// `shop/charts/redis/templates/a.yaml`; `None` if there is no such comment.
     pub(crate) fn find_helm_template_path(&self) -> Option<String> {
         self.find_comment_after_prefix("# Source: ")
     }
 
-    /// Returns the number of the chart that rendered the object, among the `helmCharts` of its Kustomize overlay.
+    /// Returns the number of the entry in a Kustomize overlay's `helmCharts` that rendered the object; `None` if no
+    /// such entry did.
     pub(crate) fn find_kustomize_chart_number(&self) -> Option<usize> {
         self.find_comment_after_prefix(CHART_NUMBER_PREFIX)?.parse().ok()
     }

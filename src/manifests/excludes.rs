@@ -21,13 +21,14 @@ pub(crate) struct Excludes {
     paths: Vec<PathBuf>,
     /// The patterns from a settings file, with the folder to which they are relative.
     settings_file_patterns: Option<(PathBuf, Gitignore)>,
-    /// If set, `.gitignore` files are read from this checkout instead of the working tree.
+    /// The checkout of the base branch from which `.gitignore` files are read; `None` to read them from the working
+    /// tree.
     pub(super) base: Option<BaseCheckout>,
     /// True if the search skips test-data folders below the paths that the user named.
     pub(crate) skips_test_data: bool,
     /// True if the search skips archived folders below the paths that the user named.
     pub(super) skips_archives: bool,
-    /// The test-data and archived folders that are deployed, and are therefore still searched.
+    /// The folders that are named like test data or archives, but that are deployed and are therefore still searched.
     pub(super) deployed: Vec<PathBuf>,
 }
 
@@ -62,8 +63,8 @@ impl Excludes {
         self.paths.extend(fs::canonicalize(path).ok().filter(|real| !search_root.starts_with(real)));
     }
 
-    /// Returns a copy of the patterns that applies to the files of `checkout`. With `None`, the copy is for a path that
-    /// is read on its own, and has no excluded paths.
+    /// Returns a copy of these excludes with every path mapped from the working tree into `checkout`. If `checkout` is
+    /// `None`, the copy keeps the patterns unchanged and drops the excluded paths.
     pub(crate) fn rebase_onto_checkout(&self, checkout: Option<&BaseCheckout>) -> Self {
         let mut moved = Self { base: None, paths: Vec::new(), ..self.clone() };
         let Some(checkout) = checkout else { return moved };
@@ -169,7 +170,7 @@ impl GitIgnoreStack {
         if search_root != top && ignores.ignores_folder(&search_root.join("any folder")) {
             return None;
         }
-        ignores.pop_ignore_file(); // The folder walk adds the root's own `.gitignore` itself.
+        ignores.pop_ignore_file(); // The folder walk pushes the `.gitignore` of `search_root` again.
         Some(ignores)
     }
 

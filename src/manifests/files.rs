@@ -26,11 +26,12 @@ const CHART_PARTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "cr
 #[derive(Default)]
 pub(super) struct FileListing {
     pub(super) files: Vec<PathBuf>,
-    /// The kustomization files, which are not listed in `files`.
+    /// The `kustomization.yaml` files that the search found. They are kept apart from the plain manifest files.
     pub(super) kustomizations: Vec<PathBuf>,
     /// The folders of Helm charts. Their templates and subcharts are not searched.
     pub(super) charts: Vec<PathBuf>,
-    /// The files of helmfile and Terraform, which are not listed in `files`.
+    /// The `.gotmpl`, `.tf` and `.tofu` files of helmfile and Terraform. They are kept apart from the plain manifest
+    /// files.
     pub(super) tool_files: Vec<PathBuf>,
     /// The files that are not read, because their extension belongs to neither a manifest, helmfile nor Terraform.
     pub(super) unread_files: Vec<PathBuf>,
@@ -48,8 +49,8 @@ pub(crate) fn list_manifest_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>
     (listing.files, listing.errors)
 }
 
-/// Searches like [`list_manifest_files`], but skips excluded and git-ignored entries, and symlinks that leave the
-/// boundary. With `separates_charts_and_overlays`, Helm charts and kustomizations are listed separately.
+/// Lists the manifest files under `path`, but skips hidden, excluded and git-ignored entries, and symlinks that lead
+/// outside `boundary`. With `separates_charts_and_overlays`, Helm charts and kustomizations are listed separately.
 pub(super) fn search_for_manifests(
     path: &Path,
     excludes: &Excludes,
@@ -140,8 +141,8 @@ impl FolderWalk<'_> {
         }
     }
 
-    /// Adds a directory entry to the listing. Only symlinks cost an extra `stat` call, because there may be very many
-    /// files.
+    /// Adds a file to the listing or searches a subfolder, unless it is excluded. Only symlinks cost an extra `stat`
+    /// call, because there may be very many files.
     fn visit_entry(&mut self, entry: &DirEntry, canonical_parent: &Path) {
         let path = entry.path();
         let is_manifest =

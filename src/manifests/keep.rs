@@ -12,7 +12,7 @@ use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text_at};
 use crate::policy;
 use crate::workload::Reading;
 
-/// Chooses how much of an object is kept while files are read.
+/// Chooses how much of an object stays in memory after its file is read: all of it, only its name, or no part.
 pub(super) fn choose_object_retention(name: &ObjectRef, object: &Value, mentions_redis: bool) -> ObjectRetention {
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
@@ -40,11 +40,13 @@ pub(super) fn choose_object_retention(name: &ObjectRef, object: &Value, mentions
         {
             ObjectRetention::WholeObject
         }
-        // A workload that is not Redis is not needed again. The other kinds matter only if a workload refers to them.
+        // Only the name is kept: a workload without Redis is not needed again, and a ConfigMap or Service matters only
+        // if a workload refers to it.
         KindRole::Workload | KindRole::Controller | KindRole::Configuration | KindRole::Neighbour => {
             ObjectRetention::NameOnly
         }
-        // The audit of a dump compares a crashing server with its previous revision.
+        // A revision's name is kept because an audit of a cluster dump compares a crashing server with its previous
+        // revision.
         KindRole::Revision if mentions_redis => ObjectRetention::NameOnly,
         KindRole::Revision => ObjectRetention::Nothing,
     }

@@ -16,7 +16,7 @@ pub(super) struct ObjectsByNamespace {
 
 #[derive(Default)]
 struct NamespaceObjects {
-    /// The indices of the list's documents in the manifest set.
+    /// The indices, among all documents of the manifest set, of this namespace's objects of one kind.
     positions: Vec<usize>,
     objects: OnceLock<Vec<Arc<Value>>>,
 }
@@ -26,7 +26,8 @@ impl ObjectsByNamespace {
         Self { kind, by_namespace: BTreeMap::new() }
     }
 
-    /// Adds a document to each namespace's list that it belongs to. `document_index` is its index in the manifest set.
+    /// Records a document under its namespace if look-ups of this kind return it. `document_index` is the document's
+    /// index in the manifest set.
     pub(super) fn add_document(&mut self, document_index: usize, document: &ManifestDocument) {
         for lookup in Lookup::list_lookups_containing(&document.name) {
             if let Lookup::All(kind, namespace) = lookup
@@ -62,7 +63,7 @@ impl ObjectsByNamespace {
             }
         }
         if *self.kind == Kind::REDIS_CANDIDATES {
-            // Rules search this list by name.
+            // The Redis candidates are sorted because rules search them by name.
             objects.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
         }
         objects

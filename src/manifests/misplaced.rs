@@ -49,8 +49,8 @@ struct MisplacedResourceField {
 }
 
 /// Finds the misplaced CPU and memory settings of a Pod template.
-fn find_misplaced_in_pod_template(object: &Value, template: &Pointer) -> Vec<MisplacedResourceField> {
-    let spec = template.join("spec");
+fn find_misplaced_in_pod_template(object: &Value, template_pointer: &Pointer) -> Vec<MisplacedResourceField> {
+    let spec = template_pointer.join("spec");
     let mut misplaced = find_misplaced_in_container_or_pod(object, &spec);
     for field in ["containers", "initContainers"] {
         let at = spec.key(field);
@@ -89,8 +89,8 @@ fn find_misplaced_in_container_or_pod(object: &Value, owner_pointer: &Pointer) -
     misplaced
 }
 
-fn list_keys_at<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
-    at.find(object).and_then(Value::as_object).into_iter().flat_map(|map| map.keys())
+fn list_keys_at<'a>(object: &'a Value, map_pointer: &Pointer) -> impl Iterator<Item = &'a String> {
+    map_pointer.find(object).and_then(Value::as_object).into_iter().flat_map(|map| map.keys())
 }
 
 fn suggest_correct_resource_field(key: &str) -> String {

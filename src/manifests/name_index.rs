@@ -10,7 +10,7 @@ use crate::kubernetes::ObjectRef;
 /// the name at each returned position.
 pub(super) struct NameIndex {
     hasher: RandomState,
-    /// The pairs of a name's hash and the object's position, sorted.
+    /// One pair for each object, sorted: the hash of the object's name, and the object's index in the indexed list.
     entries: Vec<(u64, usize)>,
 }
 
@@ -40,7 +40,8 @@ impl NameIndex {
 /// and overall.
 pub(super) struct DuplicateNameIndex {
     hasher: RandomState,
-    /// The position of the last document for each hash of a name and a scope (a file, a folder or everything).
+    /// Maps the hash of an object name and a scope (one file, one folder or all files) to the index of the last
+    /// document with that name in that scope.
     last: HashMap<u64, usize>,
 }
 

@@ -13,10 +13,10 @@ use crate::yaml::Diagnostic;
 /// The grouping of documents that are assumed to be applied together.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DocumentGrouping {
-    /// One file, or one chart as `helm template --output-dir` writes it.
+    /// The documents of one file form a group, as do the files of one chart that `helm template --output-dir` wrote.
     Rendering,
-    /// One folder. This is weaker evidence, so only supporting objects such as ConfigMaps get a namespace, and only if
-    /// a workload refers to one of them.
+    /// The documents of one folder form a group. This is weaker evidence than a shared file, so only supporting objects
+    /// such as ConfigMaps get an inferred namespace, and only if a workload refers to one of them.
     Folder,
 }
 
@@ -28,14 +28,14 @@ type NamespacesByObject<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a s
 /// such assumption.
 pub(super) fn infer_missing_namespaces(documents: &mut [ManifestDocument]) -> Vec<Diagnostic> {
     let mut notes = Vec::new();
-    for scope in [DocumentGrouping::Rendering, DocumentGrouping::Folder] {
+    for grouping in [DocumentGrouping::Rendering, DocumentGrouping::Folder] {
         if !documents.iter().any(lacks_namespace) || documents.iter().all(|document| document.name.namespace.is_empty())
         {
             break;
         }
-        for indices in scope.list_groups_with_missing_namespace(documents) {
+        for indices in grouping.list_groups_with_missing_namespace(documents) {
             let group: Vec<&ManifestDocument> = indices.iter().filter_map(|index| documents.get(*index)).collect();
-            let Some(namespace) = infer_namespace_of_group(&group, scope).map(str::to_owned) else { continue };
+            let Some(namespace) = infer_namespace_of_group(&group, grouping).map(str::to_owned) else { continue };
             let in_namespace = group.iter().filter(|document| document.name.namespace == namespace);
             let taken: HashSet<(&str, &str)> =
                 in_namespace.map(|document| (&*document.name.kind, &*document.name.name)).collect();
@@ -63,8 +63,8 @@ pub(super) fn infer_missing_namespaces(documents: &mut [ManifestDocument]) -> Ve
 }
 
 impl DocumentGrouping {
-    /// Groups the documents' indices by this scope, and returns only the groups in which some document lacks a
-    /// namespace.
+    /// Groups the documents' indices by file, chart or folder, and returns only the groups in which some document lacks
+    /// a namespace.
     fn list_groups_with_missing_namespace(self, documents: &[ManifestDocument]) -> Vec<Vec<usize>> {
         let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for document in documents.iter().filter(|document| lacks_namespace(document)) {
@@ -92,7 +92,7 @@ fn lacks_namespace(document: &ManifestDocument) -> bool {
 
 /// Returns the one namespace that would put a group's workloads together with the objects that they refer to; `None` if
 /// there is no single such namespace.
-fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], scope: DocumentGrouping) -> Option<&'a str> {
+fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], grouping: DocumentGrouping) -> Option<&'a str> {
     let (mut object_namespaces, mut workloads) = (NamespacesByObject::new(), Vec::new());
     for document in group {
         let name = &document.name;
@@ -110,7 +110,7 @@ fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], scope: DocumentG
     for (namespace, object) in &workloads {
         collect_namespaces_from_references(&mut candidates, &object_namespaces, namespace, object);
     }
-    match scope {
+    match grouping {
         DocumentGrouping::Rendering if candidates.is_empty() => {
             candidates.extend(workloads.iter().map(|(namespace, _)| *namespace));
         }

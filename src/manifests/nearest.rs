@@ -23,7 +23,8 @@ impl<'a> NearestFileInventory<'a> {
         Self { set, document }
     }
 
-    /// Finds the nearest document with this name. The document's own name resolves to the document itself.
+    /// Finds the document with this name whose file is nearest to the file of the inventory's own document; `None` if
+    /// no document has the name.
     pub(super) fn find_nearest_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
         if *name == self.document.name {
             return Some(self.document);
@@ -62,8 +63,9 @@ impl<'a> NearestFileInventory<'a> {
         self.find_nearest_document(&maker.name)
     }
 
-    /// Returns true if the set is incomplete and has no PodDisruptionBudget or NetworkPolicy that selects the
-    /// document's Pods, so that a missing manifest might have one.
+    /// Returns true if `kind` is PodDisruptionBudget or NetworkPolicy, the manifest set is only a part of what is
+    /// deployed, and no such object in the set selects the workload's Pods. A manifest outside the set might then have
+    /// one.
     fn may_be_missing_pdb_or_network_policy(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
         let selector = match kind.name {
             "PodDisruptionBudget" if self.set.is_partial => "/spec/selector/matchLabels",

@@ -9,12 +9,14 @@ const STACK_SIZE: usize = 8 << 20;
 /// The default number of consecutive items that a thread takes at once.
 const DEFAULT_BATCH_SIZE: usize = 16;
 
-/// The number of items that this process has finished. Only the progress bar reads this counter.
+/// The number of work items, such as files, that all parallel maps of this process have finished. Only the progress bar
+/// reads this counter.
 static FINISHED_ITEMS: AtomicUsize = AtomicUsize::new(0);
-/// The number of items that this process has queued. Only the progress bar reads this counter.
+/// The number of work items, such as files, that all parallel maps of this process were given. Only the progress bar
+/// reads this counter.
 static QUEUED_ITEMS: AtomicUsize = AtomicUsize::new(0);
 
-/// Returns the number of finished items and the total number of items queued so far.
+/// Returns, for the progress bar, the numbers of work items that all parallel maps have finished and have been given.
 pub(crate) fn count_finished_and_total_items() -> (usize, usize) {
     (FINISHED_ITEMS.load(Ordering::Relaxed), QUEUED_ITEMS.load(Ordering::Relaxed))
 }

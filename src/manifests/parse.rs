@@ -47,22 +47,22 @@ pub(super) fn parse_manifest_text(
 /// Parses Lists item by item; `None` if an item can't be parsed separately from the rest of its List.
 pub(super) fn parse_lists_item_by_item(
     file: &Arc<str>,
-    whole: &Arc<DocumentSource>,
+    file_source: &Arc<DocumentSource>,
     lists: &[ScannedList],
     choose_retention: RetentionChooser,
 ) -> Option<Manifests> {
     let mut manifests = Manifests::default();
     manifests.documents.reserve(lists.iter().map(|list| list.items.len()).sum());
     for list in lists {
-        let mentions_redis = list.items.iter().any(|range| has_redis_keyword(&whole.read_list_item(*range)));
+        let mentions_redis = list.items.iter().any(|range| has_redis_keyword(&file_source.read_list_item(*range)));
         let read_list_item = |&index: &usize| {
             let item = ListItem {
-                list_source: Arc::clone(whole),
+                list_source: Arc::clone(file_source),
                 range: *list.items.get(index)?,
                 list_line: list.line,
                 index,
             };
-            let bytes = whole.read_list_item(item.range);
+            let bytes = file_source.read_list_item(item.range);
             let source = Arc::new(DocumentSource::Item(Box::new(item)));
             ManifestFileParser::new(Arc::clone(file), source, &bytes, Some(choose_retention))
                 .parse_as_list_item(list, mentions_redis)
@@ -84,8 +84,8 @@ struct ManifestFileParser<'a> {
     choose_retention: Option<RetentionChooser>,
     /// The namespace from the header that Helm printed above the documents.
     release_namespace: Option<&'a str>,
-    /// The error and text of each document that could not be parsed. The rest of the file decides if they count as
-    /// manifests.
+    /// The error and text of each YAML document that could not be parsed. These errors count as broken manifests only
+    /// if some document of the file is or looks like a manifest.
     broken_documents: Vec<(Diagnostic, &'a str)>,
     manifests: Manifests,
 }
@@ -99,10 +99,12 @@ struct YamlDocumentFacts {
     first_line: usize,
     has_single_object: bool,
     mentions_redis: bool,
-    /// True if the object's own text may concern Redis. Equals `mentions_redis` unless a List is parsed item by item.
+    /// True if the object's own text mentions Redis. In a Kubernetes `List` that is not parsed item by item, the text
+    /// of the whole `List` counts.
     object_mentions_redis: bool,
     mentions_plimsoll: bool,
-    /// The retention that was already chosen from a quick scan of the object, without a full parse.
+    /// The amount of the object to keep in memory, if a quick scan already decided that; `None` if it is decided after
+    /// the full parse.
     chosen_retention: Option<ObjectRetention>,
 }
 
@@ -117,8 +119,8 @@ impl<'a> ManifestFileParser<'a> {
         Self { file, source, bytes, choose_retention, release_namespace: None, broken_documents: Vec::new(), manifests }
     }
 
-    /// Parses the text as one item of a List. Returns `None` on a parser error or note, so that the caller parses the
-    /// whole List and reports it.
+    /// Parses the text as one item of a Kubernetes `List`. Returns `None` on a parser error or warning, so that the
+    /// caller parses the whole `List` and reports the problem.
     fn parse_as_list_item(mut self, list: &ScannedList, mentions_redis: bool) -> Option<Manifests> {
         let part = DocumentRange { start: 0, end: self.bytes.len(), line: 1 };
         let mut read = parse_document(&self.file, self.bytes, part);
@@ -196,8 +198,8 @@ impl<'a> ManifestFileParser<'a> {
         self.report_typos(typos, part);
     }
 
-    /// Scans a few fields of an object without a full parse. Returns them with the retention if the whole object need
-    /// not be kept.
+    /// Scans a few fields of an object that is unrelated to Redis, and returns them with the amount of the object to
+    /// keep in memory. Returns `None` if the object needs a full parse.
     fn scan_object_if_not_fully_kept(&self, text: &str) -> Option<(Value, ObjectRetention)> {
         let choose = self.choose_retention?;
         if !signs::is_clearly_unrelated_to_redis(text) {

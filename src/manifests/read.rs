@@ -51,11 +51,11 @@ pub(crate) struct Manifests {
     pub(crate) documents: Vec<ManifestDocument>,
     /// The manifests that could not be read, or that the API server would refuse.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// The number of leading `diagnostics` that concern documents that may define a Redis.
+    /// The number of read errors whose document may define a Redis. These errors come first in the list of diagnostics.
     pub(crate) unread_redis_count: usize,
     /// Warnings that never fail a run, such as a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
-    /// The errors from files that are not manifests.
+    /// The parse errors of files that do not look like Kubernetes manifests, and were therefore skipped.
     pub(crate) skipped: Vec<Diagnostic>,
     /// The objects that were read but can't be evaluated as they are written.
     pub(crate) unjudged: Vec<UnjudgedObject>,
@@ -68,7 +68,7 @@ pub(crate) struct Manifests {
 }
 
 impl Manifests {
-    /// Reads files and folders, and standard input for `-`.
+    /// Reads manifests from files, folders and standard input (`-`), and keeps every parsed object in memory.
     pub(crate) fn read_keeping_all_objects(paths: &[PathBuf]) -> Self {
         Self::read_paths(paths, None)
     }
@@ -131,8 +131,8 @@ impl Manifests {
         }
     }
 
-    /// Removes and returns the notes. If no object was read, the errors from non-manifest files are included, as they
-    /// may explain why.
+    /// Removes and returns the warnings that never fail a run. If no object was read, the parse errors of non-manifest
+    /// files are included, as they may explain why.
     pub(crate) fn take_notes(&mut self) -> Vec<Diagnostic> {
         if self.object_count == 0 {
             self.notes.append(&mut self.skipped);

@@ -52,7 +52,8 @@ pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
     read_stream_with_limit(io::stdin().lock(), max_file_size())
 }
 
-/// Returns the start of a regular file; `None` for a pipe or device, which can't be read twice.
+/// Returns the first 64 KiB of a regular file; `None` if the read fails, and for a pipe or device, which can't be read
+/// twice.
 pub(crate) fn read_start_of_file(path: &Path) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     path.is_file().then(|| File::open(path))?.ok()?.take(HEAD_SIZE).read_to_end(&mut bytes).ok()?;
