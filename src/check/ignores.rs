@@ -5,13 +5,13 @@ use std::fs;
 use crate::engine::ignore_item_matches_rule;
 use crate::policy::IgnoredRule;
 use crate::report::RunReport;
-use crate::rules::ruleset::{Ruleset, should_match_ignore_paths_against_finding_file};
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// Returns a note for each finding that an `[[ignore]]` entry fails to suppress under an older ruleset, although the
 /// entry lists the finding's file.
 pub(crate) fn warn_about_ineffective_ignores(report: &RunReport, entries: &[IgnoredRule]) -> Vec<Diagnostic> {
-    let ruleset = Ruleset::oldest_that_enables(should_match_ignore_paths_against_finding_file);
+    let ruleset = Ruleset::CURRENT;
     let mut notes = Vec::new();
     for workload in &report.workloads {
         for finding in workload.findings.iter().filter(|finding| finding.is_unsuppressed()) {

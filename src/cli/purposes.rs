@@ -35,8 +35,7 @@ pub(super) fn warn_if_ruleset_ignores_purposes<'a>(
     }
 }
 
-/// Prints a note that declared purposes take effect only under a newer ruleset, and names that ruleset.
+/// Prints a note that declared purposes take effect only under a newer ruleset, and recommends the newest one.
 pub(super) fn warn_that_purposes_need_newer_ruleset() {
-    let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
-    print_note(format!("declared purposes change no value yet; name ruleset {ruleset}"));
+    print_note(format!("declared purposes change no value yet; name ruleset {}", Ruleset::CURRENT));
 }

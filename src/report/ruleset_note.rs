@@ -45,17 +45,18 @@ impl RunReport {
     /// there are none, or if another finding fails the run anyway.
     fn explain_findings_that_need_ruleset_to_fail(&self, gate: Gate) -> Option<String> {
         let mut rules = BTreeSet::new();
-        let mut ruleset = Ruleset::FIRST;
         for checked in self
             .unsuppressed_findings()
             .filter(|checked| gate.fails(checked.finding().severity, checked.action_for_fail_on()))
         {
-            ruleset = ruleset.max(checked.detailed.fail_adjustments.ruleset_to_count?);
+            // A finding that needs no newer ruleset fails the run anyway.
+            checked.detailed.fail_adjustments.ruleset_to_count?;
             rules.insert(checked.finding().rule.as_str());
         }
         let rules = Vec::from_iter(rules).join(", ");
+        let newest = Ruleset::CURRENT;
         (!rules.is_empty())
-            .then(|| format!("findings of {rules} fail no run until you name ruleset {ruleset} (docs/rulesets.md)"))
+            .then(|| format!("findings of {rules} fail no run yet; name ruleset {newest} (docs/rulesets.md)"))
     }
 }
 
@@ -64,13 +65,14 @@ fn format_unset_ruleset_note(ruleset: Ruleset, source: RulesetSource, findings: 
     let rules = Vec::from_iter(rules).join(", ");
     let chart = if ruleset <= Ruleset::HELM_CHART_DEFAULT { ", as the Helm chart installs it," } else { "" };
     let advice = if source == RulesetSource::Flag {
-        format!("add `--ruleset {ruleset}`")
+        "name your webhook's ruleset with `--ruleset`"
     } else {
-        format!("add a RedisPolicy for the remaining workloads with `ruleset: \"{ruleset}\"`")
+        "add a RedisPolicy for the remaining workloads with your webhook's `ruleset`"
     };
     format!(
         "no ruleset is named, so this run lets {} pass that a webhook with ruleset {ruleset}{chart} would deny: {rules}. \
-         To agree with it, {advice} (docs/rulesets.md)",
-        format_count_with_noun(findings.len(), "finding")
+         To agree with it, {advice}; the newest is {} (docs/rulesets.md)",
+        format_count_with_noun(findings.len(), "finding"),
+        Ruleset::CURRENT
     )
 }

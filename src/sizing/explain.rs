@@ -219,7 +219,7 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     }
     let check = format!("plimsoll check --profile {}", command_line_name(&load.effective_profile()));
     notes.push(match load.purpose {
-        Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset 0.4`."),
+        Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset latest`."),
         None => format!("These sizes pass `{check}`."),
     });
     notes

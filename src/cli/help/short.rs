@@ -52,6 +52,8 @@ const COMMON_OPTIONS: &[(&str, &[OptionHelp])] = &[
         "fix",
         &[
             ("diff", "Print a diff and change nothing"),
+            ("suggested", "Also follow the advice, such as adding a volume"),
+            ("new", "Tell --suggested that nothing is deployed yet"),
             ("unsafe", "Also apply fixes that may evict keys or cost money"),
             ("rule", "Apply only the fixes of this rule"),
             ("memory", "The limit for servers that have none, such as 512Mi"),

@@ -93,11 +93,12 @@ impl ComparisonCoverage {
         }
     }
 
-    /// Prints which servers `check --before` compares. `has_existing_excludes` is true if an existing plimsoll.toml
-    /// excludes files, which were therefore not read.
+    /// Explains `check --before`, and prints which servers it compares. `has_existing_excludes` is true if an existing
+    /// plimsoll.toml excludes files, which were therefore not read.
     pub(super) fn print_uncompared_servers(&self, has_existing_excludes: bool) -> Result<(), CliError> {
         let scope = if has_existing_excludes { " outside the `exclude` of plimsoll.toml" } else { "" };
         print_paragraph("")?;
+        print_paragraph("On a branch, `plimsoll check . --before main` fails if your change would harm a Redis.")?;
         if !self.uncompared_inputs.is_empty() {
             print_paragraph(&format!("`check --before` compares every server{scope} but these:"))?;
             self.uncompared_inputs.iter().try_for_each(|line| print_indented(line))

@@ -32,17 +32,15 @@ impl Page<'_> {
     /// Writes a warning or a failure if inputs that may run Redis were not judged, and so are missing from the totals.
     pub(super) fn write_unjudged_inputs_warning(&mut self, report: &RunReport) -> io::Result<()> {
         let servers: Vec<_> = report.unjudged.iter().filter(|input| report.may_miss_redis_server_in(input)).collect();
-        let Some(ruleset) = servers.iter().map(|input| input.first_ruleset_that_fails_check()).min() else {
-            return Ok(());
-        };
         let message = match servers.len() {
+            0 => return Ok(()),
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),
         };
         if servers.iter().any(|input| report.should_fail_for_unjudged_input(input, Strictness::Usual)) {
             return writeln!(self.out, "{0}Failed: {message}.{0:#}", AnsiColor::Red.on_default().bold());
         }
-        writeln!(self.out, "{0}{message}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
+        writeln!(self.out, "{0}{message}; that fails with --ruleset latest.{0:#}", AnsiColor::Yellow.on_default())
     }
 
     /// Writes the `plimsoll fix` command to run, with the number of findings that it repairs if that is known.

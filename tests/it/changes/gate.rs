@@ -40,12 +40,12 @@ pub(super) fn keep_state(repository: &Repository) {
     copy(&repository.root(), &repository.root().with_file_name("old"));
 }
 
-/// Returns the last paragraph that `init` prints.
+/// Returns what `init` prints after it has explained `check --before`.
 #[track_caller]
 pub(super) fn init(repository: &Repository) -> String {
     let answer = repository.plimsoll("init -y");
     assert_eq!(answer.code, 0, "{}", answer.err);
-    answer.out.rsplit_once("\n\n").unwrap().1.to_owned()
+    answer.out.split_once("--before main` fails if your change would harm a Redis.\n").unwrap().1.to_owned()
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn unrendered_file_types_get_a_render_command_and_fail_from_ruleset_0_4() {
     ] {
         let repository = Repository::new(&[NAMESPACE, (file, text)]);
         let older = repository.check(". --ruleset 0.3 --strict");
-        assert!(older.code == 0 && older.out.contains("fails with --ruleset 0.4"), "{file}: {}", older.out);
+        assert!(older.code == 0 && older.out.contains("fails with --ruleset latest"), "{file}: {}", older.out);
         assert!(older.err.contains(&format!("{command} | plimsoll check -`")), "{}", older.err);
         let newer = repository.check(". --ruleset 0.4 -o json");
         assert_eq!(newer.code, 1, "{file}");

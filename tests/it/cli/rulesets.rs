@@ -84,7 +84,7 @@ fn rules_list_filters_by_group_and_shows_profile_actions() {
 const DAEMONIZED: &str = "tests/fixtures/rulesets/daemonized.yaml";
 
 #[test]
-fn fail_on_deny_suggests_the_ruleset_of_the_helm_chart() {
+fn fail_on_deny_says_what_the_helm_chart_would_deny() {
     let values = fs::read_to_string(root().join("deploy/chart/values.yaml")).unwrap();
     let values: serde_json::Value = serde_saphyr::from_str(&values).unwrap();
     let ruleset = values["ruleset"].as_str().unwrap();
@@ -93,7 +93,7 @@ fn fail_on_deny_suggests_the_ruleset_of_the_helm_chart() {
         assert_eq!(unnamed.code, 0);
         let note = format!("ruleset {ruleset}, as the Helm chart installs it, would deny: server-leaves-container.");
         assert!(unnamed.err.contains(&note), "{}", unnamed.err);
-        assert!(unnamed.err.contains(&format!("add `--ruleset {ruleset}`")), "{}", unnamed.err);
+        assert!(unnamed.err.contains("webhook's ruleset with `--ruleset`; the newest is 0.7"), "{}", unnamed.err);
     }
     let named = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--ruleset", ruleset]);
     assert_eq!((named.code, named.err.as_str()), (14, ""));

@@ -76,6 +76,20 @@ fn every_short_help_fits_a_screen() {
 }
 
 #[test]
+fn short_help_of_fix_has_suggested_and_new() {
+    let help = plimsoll(&["fix", "-h"]).out;
+    assert!(help.contains("  --suggested  ") && help.contains("  --new  "), "{help}");
+}
+
+#[test]
+fn only_the_long_help_of_check_has_options_that_imitate_the_webhook() {
+    let (short, long) = (plimsoll(&["check", "-h"]).out, plimsoll(&["check", "--help"]).out);
+    for option in ["--mode", "--write-to", "--exceptions-in"] {
+        assert!(!short.contains(option) && long.contains(option), "{option}");
+    }
+}
+
+#[test]
 fn man_pages_and_completions_include_options_omitted_from_short_help() {
     assert!(!plimsoll(&["check", "-h"]).out.contains("--no-exit-codes"));
     for command in [["check", "--help"], ["man", "check"], ["completions", "zsh"]] {

@@ -50,7 +50,7 @@ fn helmfile_release_fails_a_run_only_from_ruleset_0_3() {
     let repository = Repository::new(&[NAMESPACE, ("helmfile.yaml", helmfile), ("queue-values.yaml", VALUES)]);
     names(&repository, &[("helmfile.yaml:2", "`helmfile -f helmfile.yaml -l name=queue template | plimsoll check -`")]);
     let out = repository.check(".").out;
-    assert!(out.contains("in 1 object: 1 not judged\n") && out.contains("fails with --ruleset 0.3"), "{out}");
+    assert!(out.contains("in 1 object: 1 not judged\n") && out.contains("fails with --ruleset latest"), "{out}");
     for (flags, code) in [
         ("", 0),
         ("--strict", 0),

@@ -136,7 +136,7 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
 
 #[test]
 fn fix_warns_when_the_ruleset_ignores_a_purpose() {
-    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.4";
+    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.7";
     let queue = [declared("queue", server(""))];
     assert!(run("fix -", &queue).err.contains(NOTE));
     assert!(!run("fix - --ruleset 0.4", &queue).err.contains(NOTE));
