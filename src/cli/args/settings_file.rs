@@ -205,7 +205,7 @@ impl SettingsFile {
         {
             return Err((
                 span,
-                "`profile` and `ruleset` can't be combined with `policy` before ruleset 0.4".to_owned(),
+                format!("to combine `profile` or `ruleset` with `policy`, name ruleset {}", Ruleset::CURRENT),
             ));
         }
         if let Some(profile) = &written.profile {
