@@ -40,7 +40,7 @@ fn misspelt_purpose_error_lists_the_valid_values() {
 
 #[test]
 fn a_declaration_without_effect_is_reported() {
-    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("ruleset 0.4"));
+    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.7"));
     let settings = format!("{QUEUES}workloads = ['rdis']\n");
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &to_yaml(&[server("")]))]);
     assert!(repository.check(".").err.contains("rdis"));
