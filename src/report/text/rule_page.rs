@@ -6,14 +6,14 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 
 use super::examples::expand_yaml_examples_in_page;
-use super::rules::describe_profile_action;
+use super::rules::describe_full_action;
 use crate::engine::IGNORE;
-use crate::policy::{Action, Policies, Target};
+use crate::policy::Policies;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
 use crate::report::topics::ExplainPage;
-use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Ruleset, Severity, Strongest};
+use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
 const CODE: Style = AnsiColor::Cyan.on_default();
@@ -61,6 +61,7 @@ impl ToText for Notice {
 }
 
 /// Prints the page of a rule. `width` is the width of the terminal; with `None`, plain Markdown is printed.
+/// Load `profiles` under the newest ruleset, because the page says that their actions are for it.
 ///
 /// # Errors
 /// Fails if writing to `out` fails.
@@ -70,36 +71,16 @@ pub fn page(
     profiles: &[(&str, Policies)],
     width: Option<usize>,
 ) -> io::Result<()> {
-    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_profile_action(rule, policies)));
+    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_full_action(rule, policies)));
     let facts = format!(
-        "severity {}; {}; checked {}; {}",
+        "severity {}; {}; checked {}; actions under the newest ruleset: {}",
         rule.severity,
         describe_fix_safety(rule.fix),
         describe_where_rule_is_checked(rule),
         actions.collect::<Vec<_>>().join(", ")
     );
     write_page_header(out, &RulePageHeader { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
-    write_markdown(
-        out,
-        &(describe_ruleset_that_enforces_rule(rule, profiles) + expand_yaml_examples_in_page(rule.page).trim_start()),
-        width,
-    )
-}
-
-/// Returns a paragraph that names the ruleset from which a rule denies or patches; empty if the rule is in the first
-/// ruleset, or never does more than warn.
-fn describe_ruleset_that_enforces_rule(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
-    let ruleset = Ruleset(rule.since);
-    let mut strongest = Action::Off;
-    for (_, policies) in profiles {
-        for severity in Severity::ALL {
-            strongest = strongest.max(policies.of(&Target::namespace("")).action(rule.id, severity).0);
-        }
-    }
-    if ruleset == Ruleset::FIRST || strongest <= Action::Warn {
-        return String::new();
-    }
-    format!("This rule is enforced from ruleset {ruleset} on; see `plimsoll explain rulesets`.\n\n")
+    write_markdown(out, &expand_yaml_examples_in_page(rule.page), width)
 }
 
 /// Prints the page of a notice, which is a finding that no rule produces. The layout is that of a rule's page.

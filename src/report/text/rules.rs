@@ -47,11 +47,16 @@ fn describe_action_of_each_profile(rule: &RuleInfo, profiles: &[(&str, Policies)
     actions.join("; ")
 }
 
-/// Describes a profile's action for a rule if no ruleset is named, and any stronger action under the rule's ruleset.
-pub(super) fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
+/// Describes a profile's action for a rule, under the ruleset with which the profile was loaded.
+pub(super) fn describe_full_action(rule: &RuleInfo, profile: &Policies) -> String {
     let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
-    let full =
-        if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() };
+    if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() }
+}
+
+/// Describes a profile's action for a rule if no ruleset is named, and any stronger action under the rule's ruleset.
+fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
+    let (action, _) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
+    let full = describe_full_action(rule, profile);
     let ruleset = Ruleset(rule.since);
     if ruleset > Ruleset::FIRST && action > Action::Warn {
         let until_then = if rule.adds_directive.is_some() { "off" } else { "warn" };

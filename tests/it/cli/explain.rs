@@ -22,6 +22,13 @@ fn every_rule_has_an_explain_page_and_a_list_entry() {
     assert!(table.out.contains("production: mutate or deny"));
 }
 
+#[test]
+fn a_page_names_the_action_of_every_profile_under_the_newest_ruleset() {
+    let page = plimsoll(&["explain", "auth-missing"]).out;
+    let actions = "under the newest ruleset: baseline warn, production deny, cache warn, resilient deny, bounded warn";
+    assert!(page.contains(&format!("{actions}\n\n## What it checks\n")), "{page}");
+}
+
 /// Whoever sees an id in a finding asks for its page, whether a rule made the finding or not.
 #[test]
 fn every_notice_has_an_explain_page() {

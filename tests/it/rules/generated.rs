@@ -4,13 +4,16 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use plimsoll::policy::{PROFILE_NAMES, Policies, Target, custom_resource_definitions};
+use plimsoll::policy::{Policies, Target, custom_resource_definitions};
 use plimsoll::{report, rules};
 use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
 use crate::support::policy::NEWEST_RULESET;
 use crate::support::renewal::{assert_file_holds, is_blessing};
+
+/// The shipped profiles, in the order in which `plimsoll explain` names them.
+const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
 
 #[test]
 fn the_pages_of_rules_are_up_to_date() {
@@ -75,7 +78,7 @@ fn profile(name: &str) -> (&str, Policies) {
 /// What `plimsoll explain` prints into a pipe.
 fn page(rule: &rules::RuleInfo) -> String {
     let mut out = Vec::new();
-    report::page(&mut out, rule, &PROFILE_NAMES.map(profile), None).unwrap();
+    report::page(&mut out, rule, &PROFILES.map(profile), None).unwrap();
     String::from_utf8(out).unwrap()
 }
 
@@ -88,14 +91,14 @@ fn notice_page(notice: &rules::Notice) -> String {
 fn index() -> String {
     let mut text = "# Rules\n\nThese pages are written from the rules themselves. `plimsoll explain RULE` prints one, and says \
                     how to silence the rule.\n\n\
-                    The table gives each profile's action under the newest [ruleset](../rulesets.md), for findings of the \
-                    severity named.\nA rule after 0.1 neither denies nor patches until you name its ruleset, with two \
-                    exceptions: a policy without a ruleset\nenforces the rules that it names, and `bounded` and `resilient` limit output \
-                    buffers under any ruleset.\n\n\
-                    | rule | ruleset | severity | baseline | production | cache | resilient | bounded | what is wrong |\n\
-                    |---|---|---|---|---|---|---|---|---|\n"
+                    The table gives each profile's [action](../glossary.md#action) under the newest [ruleset](../rulesets.md), \
+                    for findings of the severity named.\n`plimsoll init` sets up that ruleset and the profile `bounded`. \
+                    \"mutate, else deny\" means that the webhook fixes the problem where that is safe,\nand otherwise \
+                    refuses the workload.\n\n\
+                    | rule | severity | baseline | production | cache | resilient | bounded | what is wrong |\n\
+                    |---|---|---|---|---|---|---|---|\n"
         .to_owned();
-    let profiles = ["baseline", "production", "cache", "resilient", "bounded"].map(profile);
+    let profiles = PROFILES.map(profile);
     for rule in rules::all() {
         let action = |policies: &Policies| {
             let (action, otherwise) = policies.of(&Target::namespace("")).action(rule.id, rule.severity);
@@ -107,9 +110,7 @@ fn index() -> String {
         };
         let actions: Vec<String> = profiles.iter().map(|(_, policies)| action(policies)).collect();
         let (id, severity, actions) = (rule.id, rule.severity, actions.join(" | "));
-        let (major, minor) = rule.since;
-        writeln!(text, "| [{id}]({id}.md) | {major}.{minor} | {severity} | {actions} | {} |", rule.summary.trim())
-            .unwrap();
+        writeln!(text, "| [{id}]({id}.md) | {severity} | {actions} | {} |", rule.summary.trim()).unwrap();
     }
     text.push_str("\nFindings that no rule makes are reported whatever the policy, and never deny:\n\n| id | severity | what it says |\n|---|---|---|\n");
     for rules::Notice { id, severity, summary, .. } in rules::NOTICES {
