@@ -22,11 +22,13 @@ rule! {
     /// An autoscaler may take away memory or Sentinels that Redis needs
     ///
     /// ## What it checks
-    /// A VerticalPodAutoscaler that sets a server's memory has a `minAllowed.memory`. That floor is at least the present
-    /// request or what maxmemory needs. This holds for a maxmemory that Plimsoll set too, which is never lowered in a Pod that
-    /// loads data. `updateMode: "Off"`, `mode: "Off"` and `controlledResources: [cpu]` pass.
+    /// The rule reports two kinds of autoscaler, in files and audits but not at admission:
     ///
-    /// A HorizontalPodAutoscaler leaves at least 3 Sentinels. Neither is checked at admission.
+    /// - A VerticalPodAutoscaler that sets a server's memory, unless its `minAllowed.memory` is at least the present request or
+    ///   what maxmemory needs. One with `updateMode: "Off"`, `mode: "Off"` or `controlledResources: [cpu]` passes.
+    /// - A HorizontalPodAutoscaler that may leave fewer than 3 Sentinels.
+    ///
+    /// A maxmemory that Plimsoll set needs that minimum too, because it is never lowered in a Pod that loads data.
     ///
     /// ## Why it matters
     /// A VerticalPodAutoscaler sizes a container by what it has used so far, and knows nothing of maxmemory or snapshots. It

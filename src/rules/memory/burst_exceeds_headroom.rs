@@ -16,25 +16,25 @@ rule! {
     /// One slow reader or a snapshot can get a full server killed
     ///
     /// ## What it checks
-    /// The memory that maxmemory leaves of the limit holds each of these, one at a time:
+    /// The rule reports a server if the memory between its maxmemory and its limit is too small for one of these:
     ///
     /// - the output buffer of a stalled replica: its hard limit, 256mb by default;
     /// - that of a slow subscriber: its hard limit, 32mb by default, and a quarter more;
     /// - the replies to many pipelines: 26 MiB, or `maxmemory-clients`;
     /// - a snapshot at the policy's `spec.maxmemory.writesPerSecond`, or at the rate that `--live` measures.
     ///
-    /// One finding names the weakest point, and mentions the others. A new server without maxmemory is judged by the one that
-    /// the policy derives. If the limit fails a load that the policy describes, `fork-headroom-thin` says the same instead.
+    /// The finding names the weakest point, and mentions the others. A new server without maxmemory is checked with the one that
+    /// it would get. If the limit is too low for a load that your policy describes, `fork-headroom-thin` is reported instead.
     ///
-    /// A master's replicas in other workloads count in files and audits. The webhook does not see them, and warns of the
-    /// replicas' workload.
+    /// In files and audits, a master's replicas in other workloads count too. The webhook does not see those when it checks the
+    /// master, so it warns when the replicas' workload is applied.
     ///
     /// ## Why it matters
-    /// maxmemory does not stop these buffers from growing, with eviction or without, and their default bounds are the same under
-    /// every limit. The server is killed (OOMKilled) before it drops the reader.
+    /// maxmemory does not stop these buffers from growing, and their default limits are the same however little memory the
+    /// container has. The server is killed (OOMKilled) before it disconnects the reader.
     ///
-    /// Silence is no guarantee: fragmentation is not counted. When half of the keys gave way to larger values, every server at
-    /// 75% was killed, and those at 60% lived.
+    /// A server that passes can still be killed, because the rule does not count fragmentation. In a test that replaced half of
+    /// the keys with larger values, every server with a maxmemory of 75% of its limit was killed. Those at 60% survived.
     ///
     /// ## Fails
     /// ```yaml
@@ -53,8 +53,8 @@ rule! {
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice.
-    /// A bound drops the reader instead of the server. A replica's bound that is too low for the writes during a
-    /// full sync makes it start again and again, so prefer a higher limit for a busy master.
+    /// With a lower buffer limit, the reader is disconnected and the server survives. But a replica's full sync starts again and
+    /// again if the writes during it overflow the buffer. For a busy master, raise the memory limit instead.
     ///
     /// ## Sources
     /// Runs of Redis 7.0, 8.8 and Valkey 9.1 in memory cgroups of 64Mi to 512Mi. Redis, "Client handling".

@@ -16,8 +16,8 @@ rule! {
     /// A cache has no eviction policy
     ///
     /// ## What it checks
-    /// A server whose declared purpose is `cache`, or that has the labels of a known cache's own server, sets `maxmemory-policy`.
-    /// The rule is off until ruleset 0.4 or the rule is named.
+    /// The rule reports a cache that sets no `maxmemory-policy`. A server is a cache if you declare that purpose, or if its labels
+    /// show that it is the cache of a known application.
     ///
     /// ## Why it matters
     /// Redis evicts nothing by default. A full cache then refuses every write, and most clients pass that error on to the
@@ -39,8 +39,9 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: the server gets `allkeys-lru`. A declared cache that runs with a maxmemory gets it at its next rollout.
-    /// Unsafe for Argo CD's server unless you declare its purpose, because it also holds revoked tokens.
+    /// The fix sets `allkeys-lru`, and is safe for a new workload. A declared cache that already runs with a maxmemory gets it at
+    /// its next rollout. The fix is unsafe for Argo CD's server unless you declare its purpose, because that server also holds
+    /// revoked tokens.
     ///
     /// ## Sources
     /// Redis, "Key eviction".

@@ -24,27 +24,26 @@ rule! {
     /// redis-server refuses this configuration
     ///
     /// ## What it checks
-    /// The redis.conf, its includes and the arguments of each server and Sentinel, with the grammar of redis-server
-    /// itself: quoting, names, numbers of arguments and values, each by the product and version that the image's name and
-    /// tag say.
+    /// The rule reads the redis.conf, its includes and the arguments of each server and Sentinel as redis-server does. It checks
+    /// quoting, names, numbers of arguments and values, for the product and version that the image names.
     ///
-    /// An unknown name or value is refused only for a release whose table Plimsoll has. A moving tag, another patch or a
-    /// private image may take more, so it gets a warning. A mistake that no release could take is refused for these too, such
-    /// as `maxmemory 1Gi`, `appendonly true` or a missing argument. From ruleset 0.6, so is a near miss of a real directive,
-    /// such as `maxmemory-polcy`, unless the image is private.
+    /// An unknown name or value is denied only if Plimsoll knows the directives of that exact release. A moving tag, another
+    /// patch release or a private image may accept more, so it gets a warning. A mistake that no release accepts is denied for
+    /// these too, such as `maxmemory 1Gi`, `appendonly true` or a missing argument. So is a misspelt directive, such
+    /// as `maxmemory-polcy`, unless the image is private.
     ///
-    /// From ruleset 0.3, also directives that are fatal together:
-    /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified. Bitnami's
-    ///   variables count too;
-    /// - one number for `tls-port` and `port`, which is 6379 by default; `port 0` with nothing else to listen on;
-    /// - `user` lines beside `aclfile`;
-    /// - in a Cluster `replicaof`, and a port that leaves none for the bus.
+    /// The rule also reports directives that stop the server in combination:
+    /// - TLS without a certificate and key, or without a CA while clients or peers are verified. Bitnami's variables count too;
+    /// - the same number for `tls-port` and `port`, which is 6379 by default, or `port 0` with nothing else to listen on;
+    /// - `user` lines together with `aclfile`;
+    /// - in a Cluster, `replicaof` or a port that leaves no number for the bus port.
     ///
-    /// A newer release may allow a missing CA, `user` beside `aclfile`, or `replicaof`. These only warn if the image can hold one.
+    /// A newer release may allow a missing CA, `user` with `aclfile`, or `replicaof`. These get only a warning if the image may be
+    /// such a release.
     ///
-    /// From ruleset 0.7, also a Cluster without `tls-cluster yes` on Redis 8.12 or later, unless it sets
-    /// `cluster-bus-port-protected-mode no`. On `redis:8`, `latest` or a private image tagged 8.12, this is medium and never
-    /// denied. Operators' resources and Bitnami's entrypoint are not checked for it.
+    /// On Redis 8.12 or later, a Cluster must set `tls-cluster yes` or `cluster-bus-port-protected-mode no`. On `redis:8`, `latest`
+    /// or a private image tagged 8.12, this finding is medium and never denied. Operators' resources and Bitnami's entrypoint are
+    /// not checked for it.
     ///
     /// ## Why it matters
     /// redis-server exits at the first line that it does not understand: the Pod crash-loops, and on an update the old
@@ -66,9 +65,9 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: correct the line. What some version takes that the tag may refer to, versions that are older or
-    /// newer than what is known, placeholders and files that a script edits are never refused: they are reported as unknown
-    /// facts.
+    /// Manual fix: correct the line. Where Plimsoll can't be sure, it reports an unknown fact and denies nothing. That applies to
+    /// a line that some version behind the tag accepts, to versions that Plimsoll does not know, to placeholders, and to files
+    /// that a script edits.
     ///
     /// ## Sources
     /// Sources or servers of Redis 6.2 to 8.8, Valkey 7.2 to 9.1 and KeyDB 6.3; 692 cases, each with the answers of real servers.

@@ -17,10 +17,11 @@ rule! {
     /// A queue or store evicts keys
     ///
     /// ## What it checks
-    /// A server whose purpose is `queue` or `store` has no `allkeys-*` or `volatile-*` policy. A policy without a maxmemory counts
-    /// too, because it keeps the server from getting one safely. Replicas that nothing promotes are not checked. An inferred
-    /// purpose is never denied. For an inferred purpose, the policy that the application itself ships is only info: Sentry's
-    /// `volatile-lru` and PostHog's `allkeys-lru`.
+    /// The rule reports an `allkeys-*` or `volatile-*` policy on a server whose purpose is `queue` or `store`. It does so even
+    /// without a maxmemory, because adding one would start the evictions. Replicas that nothing promotes are not checked.
+    ///
+    /// If Plimsoll only inferred the purpose, the finding is never denied. It is then only info for a policy that the application
+    /// itself ships: Sentry's `volatile-lru` and PostHog's `allkeys-lru`.
     ///
     /// ## Why it matters
     /// A queue is often one key. When the server is full, all its jobs are dropped at once, and no client sees an error.
@@ -42,8 +43,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Unsafe: it replaces a written policy. If the application also caches in this server, the cache then fills it, and needs
-    /// a server of its own.
+    /// The fix is unsafe, because it replaces a policy that you wrote. If the application also caches in this server, the cached
+    /// keys will fill it. Give the cache a server of its own.
     ///
     /// ## Sources
     /// Redis, "Key eviction".

@@ -36,21 +36,23 @@ rule! {
     /// The memory limit is below the server's estimated peak
     ///
     /// ## What it checks
-    /// The memory limit holds the sum that `plimsoll size` and the HTML page use:
+    /// The rule reports a memory limit below the server's estimated peak. `plimsoll size` and the HTML report use the same sum:
     ///
     /// - 1.1 x maxmemory + 12 MiB;
     /// - with RDB, AOF or replicas, the pages that the writes during a snapshot copy: at least 36 MiB, at most maxmemory. A
     ///   snapshot takes as long as maxmemory at 100 MB/s, and longer under a CPU limit below one core;
     /// - with replicas, the hard limit of their output buffer, 256 MiB by default.
     ///
-    /// The finding is info while the write rate is only assumed (200 a second), and yields to `burst-exceeds-headroom`. It is
-    /// medium if the policy says `derive: headroom`, or gives `spec.maxmemory.writesPerSecond` and the server has replicas or
-    /// has room for fewer writes. A maxmemory above the ratio is left to `maxmemory-above-ratio`.
+    /// Plimsoll assumes 200 writes a second. The finding is then only info, and is left out if `burst-exceeds-headroom` applies.
+    ///
+    /// It is medium if the policy says `derive: headroom`. It is also medium if the policy gives `spec.maxmemory.writesPerSecond`,
+    /// and the server has replicas or lacks the memory for that rate. A maxmemory above the policy's ratio is reported
+    /// by `maxmemory-above-ratio` instead.
     ///
     /// ## Why it matters
-    /// 75% of the limit suffice under light writes. A snapshot's child process keeps the old copy of every page that is
-    /// written meanwhile, and a replica's buffer lies outside maxmemory. On cgroup v2 an out-of-memory kill of the child ends
-    /// the server too. Fragmentation after the sizes of values change is not in the sum, and can kill a server by itself.
+    /// A maxmemory of 75% of the limit leaves enough room only under light writes. A snapshot's child process keeps the old copy
+    /// of every page that is written meanwhile, and maxmemory does not count a replica's buffer. On cgroup v2, an out-of-memory
+    /// kill of the child ends the server too. The sum leaves out fragmentation, which can kill a server by itself.
     ///
     /// ## Fails
     /// ```yaml
@@ -65,11 +67,11 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `critical`: makes the medium finding high. The profile `production` sets it.
+    /// `critical`: makes the medium finding high. The profiles `bounded`, `resilient` and `production` set it.
     ///
     /// ## Fix safety
-    /// Under `derive: headroom` the fix lowers maxmemory: Safe on CREATE, Unsafe on a running data set. Otherwise the fix
-    /// is manual between a higher limit and less data.
+    /// Under `derive: headroom` the fix lowers maxmemory, which is safe for a new workload and unsafe for a running one.
+    /// Otherwise you choose between a higher limit and less data.
     ///
     /// ## Sources
     /// Measured with redis-server 7.0.15: snapshots under writes took 1.13 to 2.07 x maxmemory. redis/redis#10778.

@@ -29,15 +29,16 @@ rule! {
     /// maxmemory leaves too little of the memory limit
     ///
     /// ## What it checks
-    /// The effective maxmemory of each server is at most the policy's share of its memory limit: that of its container or of
-    /// the whole Pod (`spec.resources`), whichever is smaller.
-    /// From ruleset 0.4, the profile `resilient` reports more than about 45% of the limit. From ruleset 0.6 it only warns of a
-    /// value up to 75%, which `production` allows too. From ruleset 0.7, such a value is a low finding.
+    /// The rule reports a maxmemory above the policy's share of the memory limit, which is 75% by default. The limit is that of
+    /// the container or of the whole Pod (`spec.resources`), whichever is smaller.
+    ///
+    /// The profiles `bounded` and `resilient` advise less: about 45% of the limit, or about 60% for a server that never forks. A
+    /// value between that and 75% is a low finding, and is never denied.
     ///
     /// ## Why it matters
     /// maxmemory counts the data only. Client and replica buffers, fragmentation and the pages that a snapshot copies come
-    /// on top. Medium above the ratio; high where 1.1 x maxmemory + 12 MiB, which even an idle server without a fork
-    /// needs, exceeds the limit: it is killed before it evicts.
+    /// on top. Even an idle server takes 1.1 x maxmemory + 12 MiB when it is full. If that exceeds the limit, the finding is
+    /// high, because the server is killed before it evicts a key.
     ///
     /// ## Fails
     /// ```yaml
@@ -52,10 +53,11 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// None; the policy's `spec.maxmemory.ratio`, 0.75 by default. `spec.maxmemory.override: true` lets the webhook lower it.
+    /// None. The share is the policy's `spec.maxmemory.ratio`, 0.75 by default.
     ///
     /// ## Fix safety
-    /// Lowering maxmemory on a running data set evicts keys or refuses writes: Unsafe. Safe on CREATE, with `override` only.
+    /// The fix lowers maxmemory. That is unsafe for a running server, which then evicts keys or refuses writes. It is safe for a
+    /// new workload only if the policy sets `spec.maxmemory.override: true`.
     ///
     /// ## Sources
     /// Measured with redis-server 7.0: a full server without a fork takes 1.06 to 1.08 x maxmemory, 12 MB when empty.

@@ -21,8 +21,8 @@ rule! {
     /// maxmemory leaves most of the memory limit unused
     ///
     /// ## What it checks
-    /// The maxmemory of each server is at least 40% of its memory limit, or at least what the policy would derive. A server
-    /// passes if it may need the room: a snapshot that copies everything and a slow replica would take over 90% of the limit.
+    /// The rule reports a maxmemory that is below 40% of the memory limit, and below what the policy would set. A server passes
+    /// if a snapshot that copies everything and a slow replica would together bring it above 90% of the limit.
     ///
     /// ## Why it matters
     /// Redis evicts keys or refuses writes at maxmemory, while the node keeps memory reserved that is never used. Often the

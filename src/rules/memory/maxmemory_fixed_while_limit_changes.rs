@@ -19,10 +19,10 @@ rule! {
     /// An update changes the memory limit and leaves maxmemory as it was
     ///
     /// ## What it checks
-    /// On an update that changes a server's memory limit: its effective maxmemory changes too.
+    /// The rule reports an update that changes a server's memory limit, but not its maxmemory.
     ///
     /// ## Why it matters
-    /// A lower limit with the old maxmemory is the road to OOMKilled; a higher one is paid for and never used.
+    /// With a lower limit and the old maxmemory, the server may be OOMKilled. A higher limit reserves memory that is never used.
     ///
     /// ## Fails
     /// ```yaml
@@ -50,9 +50,9 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A maxmemory set by Plimsoll follows the limit both ways, with the rollout that the user has asked for anyway. One that the
-    /// user wrote is the user's to change. After a resize in place, raise maxmemory only by changing the Pod template, because the
-    /// next Pod gets the template's limit and has to load the same data.
+    /// If Plimsoll set the maxmemory, it raises or lowers the value with the limit, in the same rollout. If you wrote it, change
+    /// it yourself. After a resize in place, raise maxmemory only by changing the Pod template, because the next Pod gets the
+    /// template's limit and has to load the same data.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory".

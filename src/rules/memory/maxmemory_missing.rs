@@ -26,15 +26,15 @@ rule! {
     /// A Redis server has no maxmemory
     ///
     /// ## What it checks
-    /// The effective maxmemory of each server is above 0, wherever it should have come from: arguments, environment,
-    /// redis.conf and its includes, a chart's start script. A value that reaches only some roles counts for those only.
+    /// The rule reports a server whose maxmemory is unset or 0. It looks in the arguments, the environment, redis.conf and its
+    /// includes, and a chart's start script. A value that only some roles get, such as the master, counts only for those.
     ///
     /// ## Why it matters
     /// Without maxmemory Redis never evicts and never refuses a write: it grows into its memory limit and is killed
     /// (OOMKilled), and what was not saved is gone.
     ///
-    /// maxmemory ends that growth, and no other risk. The fix says at which write rate a save can run out of memory, within a
-    /// factor of two. Slow readers are left to `burst-exceeds-headroom`, and no rule foresees fragmentation.
+    /// maxmemory limits only the data. A snapshot under heavy writes can still run out of memory, and the fix estimates that write
+    /// rate within a factor of two. `burst-exceeds-headroom` covers slow readers. No rule predicts fragmentation.
     ///
     /// ## Fails
     /// ```yaml
@@ -49,16 +49,19 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// None; the policy's `spec.maxmemory.ratio` is the share of the memory limit, 0.75 by default. Under `derive: headroom`
-    /// it is less where a snapshot forks or replicas are fed, for `writesPerSecond` while a snapshot runs. Under
-    /// `derive: resilient` it is (limit - 12Mi) / 2.1, or / 1.6 for a server that never forks.
+    /// None. The policy's `spec.maxmemory.derive` decides the value:
+    ///
+    /// - `resilient`, which the profiles `bounded` and `resilient` use: (limit - 12Mi) / 2.1, or / 1.6 for a server that never forks.
+    /// - `ratio`: the share `spec.maxmemory.ratio` of the limit, 0.75 by default.
+    /// - `headroom`: less than that share if the server takes snapshots or has replicas, to leave room for `writesPerSecond`.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: maxmemory becomes the share of the limit, in whole MiB, written where it takes effect. Unsafe on a
-    /// running server, where it may evict keys or refuse writes, unless Plimsoll set it before or the policy's
-    /// `spec.maxmemory.existing` allows it. A rollback gets the maxmemory that its revision ran with.
-    /// No fix below a limit of 32 MiB, nor where the server shares a limit of the whole Pod
-    /// (`spec.resources`) with containers that have none.
+    /// The fix writes that value, in whole MiB, where it takes effect. This is safe for a new workload. It is unsafe for a running
+    /// server, which may then evict keys or refuse writes. A running server gets it only if Plimsoll set its maxmemory before, or
+    /// if the policy's `spec.maxmemory.existing` allows it. A rollback gets the maxmemory that its revision ran with.
+    ///
+    /// There is no fix for a limit below 32 MiB, or if the server shares a limit of the whole Pod (`spec.resources`) with
+    /// containers that have none of their own.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory"; alphagov/govuk-helm-charts#2870; OT-CONTAINER-KIT/redis-operator#769.

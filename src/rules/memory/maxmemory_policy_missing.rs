@@ -65,15 +65,15 @@ rule! {
     /// A Redis server has no maxmemory-policy
     ///
     /// ## What it checks
-    /// `maxmemory-policy` of each server is written somewhere: in arguments, environment, redis.conf and its includes, or a
-    /// chart's start script.
+    /// The rule reports a server that sets no `maxmemory-policy` in its arguments, its environment, redis.conf and its includes,
+    /// or a chart's start script.
     ///
-    /// Under ruleset 0.4 a server's purpose wins over `default`. A queue or store needs no policy, and for a cache
-    /// `cache-never-evicts` applies.
+    /// A server's purpose takes precedence over the parameter `default`. A queue or store needs no eviction policy, and a cache
+    /// is reported by `cache-never-evicts` instead.
     ///
     /// ## Why it matters
-    /// Nobody has said what happens when maxmemory is reached. Redis then refuses every write with an OOM error
-    /// (`noeviction`). That is right for a data set that must not lose a key, and an outage for a cache.
+    /// By default, Redis refuses every write with an OOM error once it reaches maxmemory (`noeviction`). That is right for data
+    /// that must not lose a key, but it is an outage for a cache.
     ///
     /// A full queue stops its workers too, because taking a job is a write. Raise maxmemory for a while, until they have drained it.
     ///
@@ -90,13 +90,13 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `default`: the policy for a server that has none, such as `allkeys-lru`. Unset by default: then the fix is manual.
-    /// The profile `cache` sets `allkeys-lru`. Where maxmemory is set by us and no policy with it, the user is warned.
+    /// `default`: the eviction policy for a server that has none. The profile `cache` sets it to `allkeys-lru`. Without it the fix
+    /// is manual, and you get a warning when Plimsoll adds a maxmemory to such a server.
     ///
     /// ## Fix safety
-    /// Safe on CREATE, with `default`: the directive is written where it takes effect. Unsafe on a running data set, which
-    /// may lose keys that it kept until then. An `allkeys` policy evicts whole lists and streams, so a queue loses jobs
-    /// without an error; set `noeviction` for one.
+    /// With `default`, the fix writes the directive where it takes effect. This is safe for a new workload, and unsafe for a
+    /// running server, which may start to lose keys. An `allkeys` policy evicts whole lists and streams, so a queue loses jobs
+    /// without an error. Set `noeviction` for a queue.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory-policy"; Redis documentation, "Key eviction".

@@ -37,9 +37,13 @@ rule! {
     /// The eviction policy does not fit the server's purpose
     ///
     /// ## What it checks
-    /// The `maxmemory-policy` that somebody wrote, against `purpose`. For a `cache`, `noeviction` is medium and `volatile-*`
-    /// is info. For a `store` with persistence, `allkeys-*` is info. Without a purpose, the one finding is info: `noeviction` on a
-    /// standalone server whose persistence is turned off. Replicas that nothing promotes ignore the policy and are not checked.
+    /// The rule compares the server's `maxmemory-policy` with its purpose:
+    ///
+    /// - For a cache, `noeviction` is medium and `volatile-*` is info.
+    /// - For a store with persistence, `allkeys-*` is info.
+    /// - Without a purpose, `noeviction` is info on a standalone server whose persistence is turned off.
+    ///
+    /// Replicas that nothing promotes ignore the eviction policy, and are not checked.
     ///
     /// ## Why it matters
     /// A full cache under `noeviction` refuses every write until keys expire. Under `volatile-*` it does so once only keys
@@ -56,8 +60,9 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `purpose`: `cache` or `store`. The profile `cache` sets the first, `production` the second.
-    /// Under ruleset 0.4 a declared purpose takes its place, and `eviction-drops-data` judges queues and stores.
+    /// `purpose`: `cache` or `store`, for servers that declare no purpose. The profile `cache` sets `cache`, and the
+    /// profiles `bounded`, `resilient` and `production` set `store`. A server that is known to be a queue or store is checked
+    /// by `eviction-drops-data` instead.
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice.

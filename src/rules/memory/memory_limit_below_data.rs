@@ -24,18 +24,21 @@ rule! {
     /// An update lowers the memory limit below the data that the server may have to load
     ///
     /// ## What it checks
-    /// On an update that lowers the memory limit of a server that loads its files or its master's data: 1.1 x the old
-    /// maxmemory + 12 MiB fit the new limit, or the old maxmemory is no more than the policy derives from that limit.
+    /// The rule reports an update that lowers the memory limit of a server that loads its files or its master's data. The update
+    /// passes if 1.1 x the old maxmemory + 12 MiB fits the new limit, or if the old maxmemory is no more than the policy would
+    /// set for that limit.
     ///
-    /// The finding is medium, and no profile denies it, if the server had no maxmemory, while a rollout is unfinished, and if the
-    /// update may be a rollback. That includes every change after the first of an operator's resource, which has no revisions.
-    /// The same holds for a workload that is created again while a Pod or revision shows what it ran with.
+    /// In these cases the finding is medium, and no profile denies it:
     ///
-    /// From ruleset 0.7, `check --before` also finds the first limit of a server that had no maxmemory, if that limit is below
-    /// 256Mi or below the old request. This is medium, because files don't show the size of the data.
+    /// - The server had no maxmemory, or a rollout is unfinished.
+    /// - The update may be a rollback. An operator's resource has no revisions, so any change after its first may be one.
+    /// - The workload is created again, and a Pod or revision still shows what it ran with.
     ///
-    /// OpsTree makes the first change itself, when it adds its finalizer. So its resources are denied only if the webhook created
-    /// them under ruleset 0.7 or later, and its mark proves that their limits never changed.
+    /// OpsTree makes the first change to its resources itself, by adding a finalizer. So the webhook denies such a resource only if
+    /// it recorded the limits at the resource's creation, and they have not changed since.
+    ///
+    /// `check --before` also reports the first limit of a server that had no maxmemory, if that limit is below 256Mi or below the
+    /// old request. This is medium, because files don't show the size of the data.
     ///
     /// ## Why it matters
     /// Loading ignores maxmemory. The server is killed (OOMKilled) before it answers, and again at every start, whatever its

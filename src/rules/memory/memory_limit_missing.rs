@@ -48,8 +48,8 @@ rule! {
     /// A Redis server has no memory limit
     ///
     /// ## What it checks
-    /// The container of each Redis server has `resources.limits.memory`, or its Pod has a memory limit (`spec.resources`), or
-    /// a LimitRange of the namespace gives it one.
+    /// The rule reports a Redis server whose container has no `resources.limits.memory`. A memory limit of the whole Pod
+    /// (`spec.resources`) passes, and so does a default from a LimitRange of the namespace.
     ///
     /// ## Why it matters
     /// Without a limit Redis grows until the node runs out of memory, and the kernel then picks a victim among all Pods
@@ -70,12 +70,15 @@ rule! {
     /// installation's `--default-memory`, and keeps that limit if the option changes. Without either, the fix is manual.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: the limit becomes the request, or `default`, and never less than what the server's own maxmemory needs:
-    /// maxmemory / ratio, and 1.1 x maxmemory + 12 MiB; a request below that goes with it. Unsafe on a running server, which
-    /// may already live above its request and would be killed by its first limit. The fix is manual where maxmemory is
-    /// unknown, where the request is below 32 MiB, and in a Pod that has a memory request of its own, which the
-    /// containers' requests must
-    /// not exceed. With `audit --live`, the limit of a server without maxmemory also holds its data and a quarter more.
+    /// The fix sets the limit to the request, or else to `default`. It never sets less than the server's own maxmemory requires,
+    /// which is the larger of maxmemory / ratio and 1.1 x maxmemory + 12 MiB. A lower request is raised with it.
+    ///
+    /// This is safe for a new workload. It is unsafe for a running server, which may already use more than its request, and would
+    /// be killed by its first limit. With `audit --live`, the limit that is advised for a server without maxmemory holds its data
+    /// and a quarter more.
+    ///
+    /// The fix is manual if maxmemory is unknown, if the request is below 32 MiB, or if the whole Pod has a memory request, which
+    /// its containers' requests must not exceed.
     ///
     /// ## Sources
     /// Kubernetes, "Resource Management for Pods and Containers". Of 98 public manifests, 58% had no limit.

@@ -21,13 +21,13 @@ rule! {
     /// A memory request or limit is not an amount of memory
     ///
     /// ## What it checks
-    /// The memory requests and limits of Redis servers and Sentinels, and of their whole Pod, are Kubernetes quantities that
-    /// a container can start with: `1Gi`, `512Mi`, `1.5G`. `1GB` and `1gb` are none, `512m` is half a byte and `4096m` four bytes.
-    /// A placeholder that a tool fills in before the object is applied, such as `${MEMORY}`, is skipped.
+    /// The rule checks the memory requests and limits of servers, Sentinels and their Pods. Each must be a Kubernetes quantity with
+    /// which a container can start, such as `1Gi`, `512Mi` or `1.5G`. The values `1GB` and `1gb` are not quantities, and `512m`
+    /// means half a byte. A placeholder that a tool fills in later, such as `${MEMORY}`, is skipped.
     ///
     /// ## Why it matters
-    /// The API server refuses the object, and with it whatever is applied with it. It takes `512m`, since that is a quantity,
-    /// and no container can start within half a byte.
+    /// The API server refuses an object with an invalid quantity, so the deployment fails. It accepts `512m`, but the container
+    /// then can't start.
     ///
     /// ## Fails
     /// ```yaml

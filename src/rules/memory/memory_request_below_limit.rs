@@ -26,13 +26,13 @@ rule! {
     /// The memory request of a Redis container is not its limit
     ///
     /// ## What it checks
-    /// The memory request of each Redis server and Sentinel equals its memory limit, as quantities: `1Gi` is `1024Mi`. Where
-    /// the Pod has memory of its own (`spec.resources`), what the Pod asks for equals its limit.
+    /// The rule reports a server or Sentinel whose memory request differs from its limit. It compares amounts, so `1Gi`
+    /// equals `1024Mi`. If the whole Pod has memory settings (`spec.resources`), it compares the Pod's request and limit.
     ///
     /// ## Why it matters
-    /// The scheduler plans with requests, Redis grows to the limit: where they differ the node is overcommitted, and the
-    /// kernel kills a Redis that has done nothing wrong. A Sentinel is smaller and easier to replace: low. Under ruleset 0.4,
-    /// so is a request that a VerticalPodAutoscaler replaces.
+    /// The scheduler reserves only the request, but Redis grows to the limit. The node can then run out of memory, and the kernel
+    /// kills a Redis that is within its limit. The finding is low for a Sentinel, which is small and easy to replace, and for a
+    /// request that a VerticalPodAutoscaler replaces.
     ///
     /// ## Fails
     /// ```yaml
@@ -48,17 +48,18 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: the request is raised to the limit that the user chose, and follows that limit from then on. It costs
-    /// schedulable memory; the warning says how much over all replicas. Unsafe on a running workload, whose Pods may then fit
-    /// no node, unless its owner chose it (`spec.maxmemory.existing: atRollout`, or the annotation `plimsoll.dev/adopt`). A
-    /// rollback gets the request that its revision ran with. The webhook withholds a raise that fits no node, and any beside a
-    /// VerticalPodAutoscaler that sets the memory.
+    /// The fix raises the request to the limit, and keeps the two equal from then on. This is safe for a new workload. The
+    /// warning says how much more memory all replicas reserve together.
+    ///
+    /// The fix is unsafe for a running workload, whose Pods may then fit no node. You can allow it with the
+    /// annotation `plimsoll.dev/adopt`, or with `spec.maxmemory.existing: atRollout`. A rollback gets the request that its revision
+    /// ran with. The webhook does not raise a request that would fit no node, or that a VerticalPodAutoscaler sets.
     ///
     /// If a LimitRange's default gives the limit, the fix writes that limit too. Otherwise no Pod could be created once the
     /// default falls below the request.
     ///
-    /// A request above the limit is refused by Kubernetes itself and is never patched, nor is anything
-    /// in a Pod with memory of its own, which the requests of its containers must not exceed.
+    /// A request above the limit is never patched, and Kubernetes itself refuses it. Nothing is patched in a Pod with memory
+    /// settings of its own either, because its containers' requests must not exceed them.
     ///
     /// ## Sources
     /// Kubernetes, "Resource Management for Pods and Containers". Of 41 public manifests with both, none had them equal.

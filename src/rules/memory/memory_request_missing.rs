@@ -22,13 +22,12 @@ rule! {
     /// A Redis container has no memory request
     ///
     /// ## What it checks
-    /// Each container of a Redis server or Sentinel has a memory request above 0. With only a limit the API server copies
-    /// the limit to the request of the Pod: that is equal already, and no finding. Where the Pod has memory of its own
-    /// (`spec.resources`), the scheduler plans with that.
+    /// The rule reports a server or Sentinel whose container has no memory request, or a request of 0. A container with only a limit
+    /// passes, because Kubernetes uses the limit as the request. If the whole Pod has memory settings (`spec.resources`), those count.
     ///
     /// ## Why it matters
-    /// A Pod without a request lands on any node, however full, and is the first to be evicted or killed there. A Sentinel is
-    /// smaller and easier to replace: low.
+    /// A Pod without a request lands on any node, however full, and is the first to be evicted or killed there. The finding is low
+    /// for a Sentinel, which is small and easy to replace.
     ///
     /// ## Fails
     /// ```yaml
@@ -44,8 +43,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE where a limit is set: the request becomes the limit. Unsafe on a running server: it restarts, and
-    /// may then fit no node.
+    /// If there is a limit, the fix sets the request to it. This is safe for a new workload. It is unsafe for a running server,
+    /// which restarts and may then fit no node.
     ///
     /// ## Sources
     /// Kubernetes, "Pod Quality of Service Classes".

@@ -22,14 +22,15 @@ rule! {
     /// A replica's output buffer is not sized to the memory limit
     ///
     /// ## What it checks
-    /// A server whose maxmemory leaves room for it sets `client-output-buffer-limit replica`, to any value. That holds for
-    /// servers without replicas too, since one may attach later. `derive: resilient`, and so the profile `resilient`, makes
-    /// the action `mutate` under any ruleset. `derive: headroom` does so under ruleset 0.3, where the limit does
-    /// not hold the default buffer. The rule is silent where it has no fix.
+    /// The rule reports a server that does not set `client-output-buffer-limit replica`, if its maxmemory leaves room for that
+    /// buffer. A server without replicas counts too, since one may attach later. Nothing is reported where there is no fix.
+    ///
+    /// The rule is on under `derive: resilient`, which the profiles `bounded` and `resilient` use. Under `derive: headroom`, it
+    /// applies only if the default buffer does not fit the memory limit.
     ///
     /// ## Why it matters
     /// The buffer for a replica that stalls is outside maxmemory, and may take 256mb by default. Under a smaller memory limit
-    /// the master is killed before it drops the replica. Under a large one the default ends a sync that there was room for.
+    /// the master is killed before it drops the replica. Under a large one, the default aborts a sync that would have fitted.
     ///
     /// The limit has a cost: a sync whose writes overflow the buffer starts over, and may never finish. The fix estimates that write
     /// rate from the time to save and load a full data set under the CPU limit.
@@ -50,10 +51,12 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE, and under `derive: resilient` at a rollout: the hard limit becomes a quarter of the memory limit and
-    /// follows it, with no soft limit. A replica that falls further behind syncs anew. A lower value is worse than none, since
-    /// each new sync forks. So nothing is written beside a maxmemory above what `derive: resilient` gives a server that never
-    /// forks.
+    /// The fix sets the hard limit to a quarter of the memory limit, with no soft limit, and updates it when the memory limit
+    /// changes. A replica that falls further behind has to sync again. The fix is safe for a new workload, and
+    /// under `derive: resilient` also at a rollout.
+    ///
+    /// A smaller buffer would do more harm than the default, since each new sync forks. So nothing is written if maxmemory is
+    /// above about 60% of the limit, which is what `derive: resilient` gives a server that never forks.
     ///
     /// ## Sources
     /// redis.conf, "client-output-buffer-limit"; Redis documentation, "Redis client handling".

@@ -22,9 +22,8 @@ rule! {
     /// A replica's memory limit can't hold its master's data set
     ///
     /// ## What it checks
-    /// A replica whose memory limit is below that of its master in another workload still holds the master's maxmemory
-    /// with its overhead: 1.1 x maxmemory + 12 MiB. Where the master has no maxmemory, the one that the policy derives
-    /// from its limit counts.
+    /// The rule compares a replica with its master in another workload. It reports a memory limit that is below the master's, and
+    /// below 1.1 x the master's maxmemory + 12 MiB. If the master has no maxmemory, the one that the policy would set counts.
     ///
     /// The buffer for writes during a full sync is added where the replica sets one: `replica-full-sync-buffer-limit`,
     /// or the replica output buffer with Valkey's `dual-channel-replication-enabled`.

@@ -16,9 +16,11 @@ rule! {
     /// A subscriber's output buffer is not sized to a small memory limit
     ///
     /// ## What it checks
-    /// A new server with a memory limit below 320Mi sets `client-output-buffer-limit pubsub`, to any value. The rule is off
-    /// until ruleset 0.3 or the rule is named, or the policy has `derive: resilient`. It is silent where it has no fix.
-    /// Under ruleset 0.4 it is on only if the policy names it, or derives by `resilient` or `headroom`.
+    /// The rule reports a new server with a memory limit below 320Mi that does not set `client-output-buffer-limit pubsub`. Nothing
+    /// is reported where there is no fix.
+    ///
+    /// The rule is on under the profiles `bounded` and `resilient`. Another policy turns it on by naming it, or
+    /// with `derive: resilient` or `derive: headroom`.
     ///
     /// ## Why it matters
     /// A subscriber that stops reading may take 32mb by default. That is all that a maxmemory of 96mb leaves of 128Mi, and
@@ -46,9 +48,11 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: the hard limit becomes a tenth of the memory limit, and the soft limit a quarter of that. Both follow
-    /// the memory limit. A subscriber that falls further behind, or gets a larger message, is disconnected. A running server
-    /// gets them only under `derive: resilient`, at a rollout, once its maxmemory leaves room for a replica's buffer too.
+    /// The fix sets the hard limit to a tenth of the memory limit, and the soft limit to a quarter of that. Both follow the memory
+    /// limit. A subscriber that falls further behind, or gets a larger message, is disconnected.
+    ///
+    /// This is safe for a new workload. A running server gets the limits only under `derive: resilient`, at the first rollout at
+    /// which its maxmemory leaves room for a replica's buffer too.
     ///
     /// ## Sources
     /// redis.conf, "client-output-buffer-limit"; Redis documentation, "Redis client handling".
