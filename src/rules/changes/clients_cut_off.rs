@@ -15,7 +15,7 @@ rule! {
     /// A change cuts clients off from their server
     ///
     /// ## What it checks
-    /// `check --before` compares the ways to the server:
+    /// `check --before` reports these changes to how clients reach the server:
     ///
     /// - A Service or its port is gone, or the Service no longer leads to a Pod. This is high if a client among the files still uses
     ///   it, and passes if all its clients have moved. If no client is among the files, it is medium, or low if another Service stays.
@@ -62,7 +62,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: offer the old way beside the new one until all clients have moved.
+    /// Manual fix: keep the old Service, port or password working until all clients have moved.
     ///
     /// ## Sources
     /// Kubernetes, "Service" and "Network Policies".

@@ -17,10 +17,10 @@ rule! {
     /// A Cluster loses nodes, and nothing moves their slots first
     ///
     /// ## What it checks
-    /// A change does not lower the replicas of a Redis Cluster. Scaling to 0 passes, and so does an operator's resource.
+    /// The rule reports a change that lowers the `replicas` of a Redis Cluster. Scaling to 0 passes, and so does an operator's resource.
     ///
-    /// From ruleset 0.7 on, `check --before` also finds the restart of a Cluster whose `nodes.conf` ends with the Pod, even for a cache.
-    /// Each new Pod then starts outside the Cluster, which has to be created again.
+    /// `check --before` also reports the restart of a Cluster whose `nodes.conf` is deleted with the Pod, even for a cache. Each new
+    /// Pod then starts outside the Cluster, which has to be created again.
     ///
     /// The manifests don't show which nodes hold slots, or whether you have moved them already. So this rule never denies.
     ///
@@ -54,7 +54,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: act on the running Cluster before its Pods go.
+    /// Manual fix: move the slots away from the nodes before you remove their Pods.
     ///
     /// ## Sources
     /// Redis, "Scale with Redis Cluster", "Remove a node".

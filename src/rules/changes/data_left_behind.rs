@@ -18,13 +18,15 @@ rule! {
     /// A change leaves the server's data behind
     ///
     /// ## What it checks
-    /// A server that keeps files on a lasting volume still loads and saves them after a change. The rule finds another claim, volume,
-    /// `subPath`, mount, `dir` or file name, and persistence that is switched off. `check --before` also finds a workload that is
-    /// renamed, moved or replaced, and so gets new claims. Removing such a server is medium.
+    /// The rule reports a change after which a server no longer loads or saves its files on a persistent volume. The cause may be
+    /// another claim, volume, `subPath`, mount, `dir` or file name, or persistence that is switched off.
     ///
-    /// `check --before` also finds a claim that Helm, Flux, Argo CD or a StatefulSet's retention policy deletes. That is medium if
-    /// the tool only may delete it, and low if the files name no tool. A Sentinel group or Cluster without files loses its data
-    /// if all its Pods stop at once, which is high.
+    /// `check --before` also reports these changes:
+    ///
+    /// - The workload is renamed, moved or replaced, and so gets new claims. Removing such a server is medium.
+    /// - Helm, Flux, Argo CD or a StatefulSet's retention policy deletes a claim. This is medium if the deletion is not certain, and
+    ///   low if the files name no tool.
+    /// - All Pods of a Sentinel group or Cluster without files stop at once. This is high.
     ///
     /// A server whose purpose is `cache` passes, and so does a replica of another workload. For an unknown image, only the claims
     /// are compared.
@@ -59,7 +61,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: keep the place, or copy the data before the clients move. `docs/moving-data.md` has the steps.
+    /// Manual fix: keep the old location, or copy the data before the clients move. `docs/moving-data.md` has the steps.
     ///
     /// ## Sources
     /// Redis, "Redis persistence"; Kubernetes, "StatefulSets", "Stable storage".

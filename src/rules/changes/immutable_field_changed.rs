@@ -32,15 +32,16 @@ rule! {
     /// | ConfigMap, Secret | the data under `immutable: true`; a Secret's `type` |
     ///
     /// Writing out a default is no change. Naming a class, volume or address for the first time is low, because the cluster may have
-    /// chosen the same one. An object passes if Argo CD or Flux deletes it and creates it again; `data-left-behind` then judges the data.
+    /// chosen the same one. An object passes if Argo CD or Flux deletes it and creates it again; `data-left-behind` then checks the data.
     /// Operators' resources are not checked.
     ///
     /// The rule also finds fields that begin to contradict each other: Pod labels that miss the selector, `rollingUpdate` beside another
     /// strategy or with two zeros, a mount without a volume, a headless Service that is exposed, and an unnamed port among several.
     ///
-    /// A running workload keeps its default `rollingUpdate`, so it can't simply become `Recreate` or `OnDelete`. For a Deployment, or with
-    /// `rollingUpdate: null`, only server-side apply is refused. That is high under a Flux Kustomization and wherever the files turn it
-    /// on, medium for a chart because Helm 4 uses it, and low if the files name no tool.
+    /// A running workload keeps its default `rollingUpdate`, so a change of its strategy to `Recreate` or `OnDelete` can be refused.
+    /// For a Deployment, or with `rollingUpdate: null`, that happens only with server-side apply. The finding is then high under a Flux
+    /// Kustomization, and wherever the files turn server-side apply on. It is medium for a chart, because Helm 4 applies that way, and
+    /// low if the files name no tool.
     ///
     /// ## Why it matters
     /// The deployment stops halfway. The other objects of the release are already updated, so a Service may select no Pod.

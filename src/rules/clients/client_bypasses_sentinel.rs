@@ -14,9 +14,9 @@ rule! {
     /// A client connects to a server instead of asking Sentinel
     ///
     /// ## What it checks
-    /// The variables, arguments and ConfigMaps of other workloads name no Pod or Service of servers that Sentinels
-    /// manage, unless they speak of Sentinel or its port too. Exporters, backups, proxies and init containers are not
-    /// clients, and Secrets are not read.
+    /// The rule reports a workload whose variables, arguments or ConfigMaps name a Pod or Service of servers that Sentinels
+    /// manage. It passes if they also mention Sentinel or its port. Exporters, backups, proxies and init containers do not count
+    /// as clients, and Secrets are not read.
     ///
     /// ## Why it matters
     /// After a failover the address that the client knows belongs to a replica, and its writes fail with READONLY.

@@ -21,20 +21,22 @@ rule! {
     /// A client has a wrong Service name, port or Secret key, or no password
     ///
     /// ## What it checks
-    /// - A client asks a Service of this Redis for a port that it has. The port is read from the address, or from the setting
-    ///   beside the host: `REDIS_PORT` for `REDIS_HOST`, `--redis-port` for `--redis-host`.
-    /// - The key from which it reads the password is in the [Secret among the files](../reference/input.md#secrets).
-    /// - Under ruleset 0.6, a client among the files has a password if the server requires one. Any setting or Secret that may hold one
-    ///   passes. This is medium, since the password may be in the client's image.
-    /// - It does not name a Service that is missing, and whose name differs from this server's only by words such as `master`,
-    ///   `primary`, `redis` and `valkey`. That is medium. In files, the client must also share a Secret or a release with the
-    ///   server, unless only the role differs and neither uses a Secret.
+    /// The rule reports a client in these cases:
     ///
-    /// Any other host may be defined elsewhere, and is no finding. An audit of a cluster reads only addresses that have a port.
+    /// - It uses a port that the Service of this Redis does not have. The port is read from the address, or from the setting
+    ///   beside the host: `REDIS_PORT` for `REDIS_HOST`, `--redis-port` for `--redis-host`.
+    /// - It reads the password from a key that the [Secret among the files](../reference/input.md#secrets) does not have.
+    /// - It is among the files, and has no password although the server requires one. Any setting or Secret that may hold a password
+    ///   passes. This is medium, since the password may be in the client's image.
+    /// - It names a missing Service whose name differs from this server's only by words such as `master`, `primary`, `redis` and
+    ///   `valkey`. This is medium. In files, the client must also share a Secret or a release with the server, unless the names
+    ///   differ only in the role and neither workload uses a Secret.
+    ///
+    /// Any other host is not reported, since it may be defined elsewhere. An audit of a cluster reads only addresses that have a port.
     ///
     /// ## Why it matters
     /// The server looks healthy while the application can't connect or log in. This often follows the move to another chart,
-    /// which names its Services and keys otherwise.
+    /// which has other names for its Services and keys.
     ///
     /// ## Fails
     /// ```yaml

@@ -16,8 +16,8 @@ rule! {
     /// A client knows only one node of a Cluster
     ///
     /// ## What it checks
-    /// A workload that names a Pod of a Redis Cluster in its variables, arguments or ConfigMaps also names another Pod,
-    /// or the Service. Exporters, backups, proxies and init containers are not clients, and Secrets are not read.
+    /// The rule reports a workload whose variables, arguments or ConfigMaps name one Pod of a Redis Cluster, and neither a second
+    /// Pod nor the Service. Exporters, backups, proxies and init containers do not count as clients, and Secrets are not read.
     ///
     /// ## Why it matters
     /// A client learns the other nodes from the first that answers. While its only seed is down, it cannot start,

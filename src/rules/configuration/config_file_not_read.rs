@@ -19,7 +19,8 @@ rule! {
     /// A mounted redis.conf is never read
     ///
     /// ## What it checks
-    /// A server that has a configuration file mounted is started with a file, or a script of its container names that file.
+    /// The rule reports a server that has a configuration file mounted, but is started without one. It passes if a script of its
+    /// container names the file.
     ///
     /// ## Why it matters
     /// Docker Hub's images read no file by default, not even `/usr/local/etc/redis/redis.conf`. The server runs with its

@@ -15,16 +15,18 @@ rule! {
     /// A program, file or folder that the server needs is not there
     ///
     /// ## What it checks
-    /// - The command of each container and init container, and of a server's probes, names a program that can be run. A whole
-    ///   command line in one word is none, and neither is `bash` on Alpine, or a ConfigMap's script without `defaultMode`.
-    /// - A command that only runs a script or copies a file finds it.
-    /// - The configuration file exists, and so do those of `include`, `loadmodule`, `aclfile` and TLS.
-    /// - The folders of `dir`, `logfile` and `unixsocket` exist.
-    /// - A start script of Bitnami's charts finds the files under `/opt/bitnami/scripts` that it uses.
+    /// The rule reports these missing things:
     ///
-    /// A file counts as missing only from a ConfigMap or Secret at hand, from an emptyDir that no other container mounts, or
-    /// from the images `redis` and `valkey/valkey`. The rule is silent about claims and other images, about files that a script
-    /// or hook may make, and about Pods that an operator or an injecting webhook completes.
+    /// - The program in the command of a container, an init container or a server's probe. Examples are a whole command line written as
+    ///   one word, `bash` on Alpine, and a ConfigMap's script that can't be run because it has no `defaultMode`.
+    /// - The script or file of a command that does nothing but run or copy it.
+    /// - The configuration file, and the files of `include`, `loadmodule`, `aclfile` and TLS.
+    /// - The folders of `dir`, `logfile` and `unixsocket`.
+    /// - The files under `/opt/bitnami/scripts` that a start script of Bitnami's charts uses.
+    ///
+    /// Plimsoll knows the contents only of a ConfigMap or Secret that it can read, of an emptyDir that no other container mounts, and
+    /// of the images `redis` and `valkey/valkey`. It reports nothing about claims and other images, about files that a script or hook
+    /// may create, or about Pods that an operator or an injecting webhook completes.
     ///
     /// ## Why it matters
     /// The container exits at once, or never gets ready. Such paths usually come along from a host or from another image.

@@ -16,8 +16,8 @@ rule! {
     /// An update changes to an image that can't read the stored data
     ///
     /// ## What it checks
-    /// On an update of the image of a server whose files outlive its Pod: the new server reads the RDB format that the old one
-    /// writes. An append-only file begins with that format too.
+    /// The rule reports an update to an image that can't read the RDB format that the old image writes, if the server's files
+    /// outlive its Pod. An append-only file begins with that format too.
     ///
     /// | server | writes | reads |
     /// |---|---|---|
@@ -29,14 +29,16 @@ rule! {
     /// | Valkey 9.0 and 9.1 | 80 | up to 11, and 80 |
     /// | Valkey 9.2 | 81 | up to 11, 80 and 81 |
     ///
-    /// A tag such as `7` counts as the last release of a finished major version, else as any release that it may mean. Digests,
-    /// unknown tags and `rdb-version-check relaxed` pass. While the old image's rollout is unfinished the finding is medium and
-    /// never denied: that image may not have written anything, and a rollback has to pass. `check --before` believes the
-    /// tag beside a digest.
+    /// A tag such as `7` counts as the last release of that major version, if no more will come. Otherwise it counts as any release
+    /// that it may mean. Digests, unknown tags and `rdb-version-check relaxed` pass, but `check --before` uses a tag that is written
+    /// with a digest.
     ///
-    /// Only `check --before` reports the steps from 8.6 to 8.4, those back to 8.8 or 8.10, and lost modules. Leaving Redis Stack for a
-    /// server without modules is high. Medium are Stack to Redis 8, Stack 6 to 7, leaving Valkey's bundle, and fewer `loadmodule` lines.
-    /// The webhook denies the step from Valkey 9.2 back to 9.0 or 9.1 from ruleset 0.7.
+    /// While the old image's rollout is unfinished, the finding is medium and never denied. That image may not have written
+    /// anything, and a rollback has to pass.
+    ///
+    /// Only `check --before` reports a downgrade from Redis 8.6 to 8.4, a downgrade to 8.8 or 8.10, and lost modules. Leaving Redis
+    /// Stack for a server without modules is high. It is medium to move from Stack to Redis 8 or from Stack 6 to 7, to leave Valkey's
+    /// bundle, or to remove `loadmodule` lines.
     ///
     /// ## Why it matters
     /// The new server exits with "Can't handle RDB format version", and the Pod crash-loops until the image is changed back.

@@ -14,7 +14,8 @@ rule! {
     /// The command skips the modules that the image was chosen for
     ///
     /// ## What it checks
-    /// A container of Redis Stack, `valkey-bundle` or `redismod` runs the image's own start, or has a `loadmodule` line.
+    /// The rule reports a container of Redis Stack, `valkey-bundle` or `redismod` that replaces the image's start command, and has
+    /// no `loadmodule` line.
     ///
     /// ## Why it matters
     /// The modules are loaded by the image's start script, not by its server. Without them each `JSON.` and `FT.` command is

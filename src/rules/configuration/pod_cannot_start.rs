@@ -18,13 +18,15 @@ rule! {
     /// Kubernetes does not start the Pod
     ///
     /// ## What it checks
-    /// - Each mount names a volume or a claim template.
-    /// - Each key that a variable or a volume's `items` takes from a ConfigMap or Secret is there, unless it is `optional`.
-    /// - An init container of `busybox` or `alpine` that only runs `sysctl -w` is privileged.
-    /// - The Pod meets the Pod Security level that its Namespace enforces. The controls on AppArmor, SELinux and `/proc` are
+    /// The rule reports a Pod in these cases:
+    ///
+    /// - A mount names neither a volume nor a claim template.
+    /// - A variable or a volume's `items` takes a key that its ConfigMap or Secret does not have, and is not `optional`.
+    /// - An init container of `busybox` or `alpine` only runs `sysctl -w`, and is not privileged.
+    /// - The Pod violates the Pod Security level that its Namespace enforces. The controls on AppArmor, SELinux and `/proc` are
     ///   not checked.
     ///
-    /// The rule is silent about an object that is not at hand, and about one that a controller may fill.
+    /// The rule skips an object that Plimsoll can't read, and one that a controller may fill.
     /// [Secrets](../reference/input.md#secrets) count only among files.
     ///
     /// ## Why it matters
@@ -47,7 +49,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix. Pod Security is not judged on OpenShift, or where the Pods are known to run. Ignore that finding if another
+    /// Manual fix. Pod Security is not checked on OpenShift, or where the Pods are known to run. Ignore that finding if another
     /// webhook hardens your Pods.
     ///
     /// ## Sources

@@ -15,8 +15,8 @@ rule! {
     /// The webhook can't read the declared purpose
     ///
     /// ## What it checks
-    /// `plimsoll.dev/purpose` is an annotation, not a label, and its value is `cache`, `queue` or `store`. The finding is info
-    /// for a purpose that only plimsoll.toml or a release declares.
+    /// The rule reports a `plimsoll.dev/purpose` that is a label instead of an annotation, or whose value is not `cache`, `queue`
+    /// or `store`. A purpose that only plimsoll.toml or a release declares is reported as info.
     ///
     /// ## Why it matters
     /// The webhook and the audit see only the workload and its policy. Without the annotation they treat the server as its
@@ -36,8 +36,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe for a purpose from plimsoll.toml or a release: `fix` writes it as the annotation. Unsafe where that goes into a Pod
-    /// template, which restarts the Pods. A misspelt value is a manual fix.
+    /// For a purpose from plimsoll.toml or a release, `fix` writes the annotation. This is safe, unless the annotation goes into a
+    /// Pod template, which restarts the Pods. Correct a misspelt value by hand.
     ///
     /// ## Sources
     /// Kubernetes, "Annotations".

@@ -15,8 +15,8 @@ rule! {
     /// An update renames a command that the append-only file may hold
     ///
     /// ## What it checks
-    /// On an update of a server that keeps an append-only file on a lasting volume: `rename-command` leaves each write command
-    /// under the name that it had.
+    /// The rule reports an update whose `rename-command` lines change the name of a write command, if the server keeps an
+    /// append-only file on a persistent volume.
     ///
     /// ## Why it matters
     /// The file holds commands by the name that clients used. If one of them is unknown at the next start, the server exits

@@ -21,13 +21,13 @@ rule! {
     /// The image starts as root, and the security context stops it
     ///
     /// ## What it checks
-    /// A container of the images `redis` or `valkey/valkey` has a `runAsUser` if:
-    /// - it has `runAsNonRoot`;
-    /// - it drops the capability SETUID or SETGID, or CHOWN with a volume at `/data`, and runs the image's entrypoint.
+    /// The rule reports a container of the images `redis` or `valkey/valkey` that has no `runAsUser`, in two cases:
+    /// - It has `runAsNonRoot`.
+    /// - It runs the image's entrypoint, and drops the capability SETUID or SETGID, or CHOWN with a volume at `/data`.
     ///   The entrypoint of Redis 8 tests for the capabilities, and passes.
     ///
-    /// From ruleset 0.4, `runAsNonRoot` is checked for init containers and sidecars too, and also for the images `busybox` and
-    /// `alpine`, and for `runAsUser: 0` with any image.
+    /// The check of `runAsNonRoot` also covers init containers and sidecars, the images `busybox` and `alpine`, and any image
+    /// with `runAsUser: 0`.
     ///
     /// ## Why it matters
     /// These images name no user. Their entrypoint takes over `/data` as root and then becomes user 999, which fails after

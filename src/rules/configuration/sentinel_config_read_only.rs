@@ -18,7 +18,7 @@ rule! {
     /// A Sentinel's configuration file is read-only
     ///
     /// ## What it checks
-    /// The file that a Sentinel is started with is not on a ConfigMap, a Secret or a mount with `readOnly: true`.
+    /// The rule reports a Sentinel whose configuration file is on a ConfigMap, a Secret or a mount with `readOnly: true`.
     ///
     /// ## Why it matters
     /// A Sentinel stores its id, its peers and the current master in that file. It checks at the start that it can write there,
@@ -42,7 +42,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: choose where the copy goes. On a claim, and copied only once, it also keeps the Sentinel's identity.
+    /// Manual fix: copy the file to a writable volume before the Sentinel starts. If you copy it only once, to a claim, the
+    /// Sentinel also keeps its identity.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel".

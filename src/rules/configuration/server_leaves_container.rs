@@ -17,9 +17,9 @@ rule! {
     /// `daemonize yes` makes the container exit
     ///
     /// ## What it checks
-    /// A server or Sentinel that is the container's process, or the last command of its start script, does not have
-    /// `daemonize yes`. A later `--daemonize no` wins, as in the start scripts of Bitnami and Redis Stack. A script that goes
-    /// on after the start passes.
+    /// The rule reports `daemonize yes` on a server or Sentinel that is the container's process, or the last command of its start
+    /// script. A later `--daemonize no` overrides it, as in the start scripts of Bitnami and Redis Stack. A script that continues
+    /// after it has started the server passes.
     ///
     /// ## Why it matters
     /// The process forks and exits with 0. The kubelet takes the container for finished, kills the fork and starts it again,

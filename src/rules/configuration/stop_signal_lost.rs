@@ -18,7 +18,8 @@ rule! {
     /// The stop signal does not reach the server
     ///
     /// ## What it checks
-    /// A script that starts a server with save points hands its process over, by `exec`. Some shells do that by themselves:
+    /// The rule reports a script that starts a server with save points without `exec`, so that the stop signal does not reach
+    /// the server. Some shells use `exec` by themselves:
     ///
     /// | shell | `-c` with the server last | script file, or a command after the server |
     /// |---|---|---|
@@ -26,7 +27,8 @@ rule! {
     /// | `sh` of Alpine's images (busybox) | lost if a line break follows | signal lost |
     /// | bash | arrives, unless inside `if` or `case` | signal lost |
     ///
-    /// A script with a `trap` passes, and so does a preStop hook that saves or stops the server. Low with an append-only file.
+    /// A script with a `trap` passes, and so does a preStop hook that saves or stops the server. The finding is low if the server
+    /// has an append-only file.
     ///
     /// ## Why it matters
     /// The kubelet sends SIGTERM to process 1, where a shell ignores it. At the end of the grace period the server is
@@ -46,7 +48,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: nothing of the script runs after `exec`.
+    /// Manual fix: start the server with `exec`. No later line of the script runs then.
     ///
     /// ## Sources
     /// Redis, "Signal handling". Tried with dash, bash and busybox.

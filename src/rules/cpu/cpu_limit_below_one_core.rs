@@ -25,14 +25,15 @@ rule! {
     /// The CPU limit of a server is below one core
     ///
     /// ## What it checks
-    /// The CPU limit of each Redis server is at least 1, or there is none. The default of a LimitRange counts. Sentinels and
-    /// sidecars are not checked, and a server with several threads is left to `io-threads-exceed-cpu`.
+    /// The rule reports a server whose CPU limit is below 1, also if it is the default of a LimitRange. Sentinels and sidecars
+    /// are not checked, and a server with several threads is checked by `io-threads-exceed-cpu` instead.
+    ///
+    /// The finding is low for a limit of 500m or more, which only a busy server uses up. It is also low for a small server: one
+    /// whose memory limit, or else its maxmemory or request, is at most 512Mi.
     ///
     /// ## Why it matters
     /// A limit is a quota for each 100 ms. With 150m, Redis runs for 15 ms and is then stopped for 85 ms, even on an idle
-    /// node, and all clients wait. The process that writes a snapshot draws on the same quota. From 500m on it is low:
-    /// only a busy server uses that up. Under ruleset 0.4 it is also low for a small server, whose memory limit, or else its
-    /// maxmemory or request, is at most 512Mi.
+    /// node, and all clients wait. The process that writes a snapshot draws on the same quota.
     ///
     /// ## Fails
     /// ```yaml

@@ -40,13 +40,14 @@ rule! {
     /// A server requests too little CPU
     ///
     /// ## What it checks
-    /// Each Redis server requests at least `minimum` of CPU. A limit without a request counts as the request, and so does
-    /// the default of a LimitRange. Admission looks up no LimitRange for this rule, so it only warns of a request that
-    /// is missing. Sentinels and sidecars are not checked.
+    /// The rule reports a server that requests less CPU than `minimum`. A limit without a request counts as the request, and so does
+    /// the default of a LimitRange. The webhook reads no LimitRange for this rule, so it only warns of a missing request.
+    /// Sentinels and sidecars are not checked.
     ///
     /// ## Why it matters
     /// On a busy node a container gets CPU in proportion to its request. Redis runs all commands on one thread, so every
-    /// client waits while that thread does. A request of 50m or more serves a small cache: it is info, unless `minimum` is raised.
+    /// client waits while that thread does. A request of 50m or more is enough for a small cache, so it is only info unless you
+    /// raise `minimum`.
     ///
     /// ## Fails
     /// ```yaml

@@ -15,8 +15,8 @@ rule! {
     /// A server runs more threads than its CPU limit has cores
     ///
     /// ## What it checks
-    /// `io-threads`, which includes the main thread, and `search-workers` of Redis 8 are each at most the server's CPU
-    /// limit in cores. A server without a limit passes.
+    /// The rule reports an `io-threads` above the server's CPU limit in cores. That number includes the main thread. It checks
+    /// Redis 8's `search-workers` in the same way. A server without a CPU limit passes.
     ///
     /// ## Why it matters
     /// All threads draw on one quota. Four busy threads use up the limit of one core in 25 ms, and the whole server is then

@@ -13,12 +13,12 @@ rule! {
     /// Dragonfly requires no password
     ///
     /// ## What it checks
-    /// Dragonfly has `--requirepass` in its arguments or a flag file, the variable `DFLY_requirepass`, or the operator's
-    /// `authentication.passwordFromSecret`. A server with an ACL file, with TLS, or on a loopback address passes. The admin port
-    /// is not checked here: the operator needs it without a password.
+    /// The rule reports a Dragonfly that gets no password from `--requirepass`, the variable `DFLY_requirepass`, or the
+    /// operator's `authentication.passwordFromSecret`. A server with an ACL file, with TLS, or on a loopback address passes. The
+    /// admin port is not checked here, because the operator uses it without a password.
     ///
-    /// From ruleset 0.4, `--memcached_port` and the operator's `memcachedPort` count too. Since v1.31 that port ignores the
-    /// password, so it passes only with TLS and a CA for client certificates.
+    /// The rule also reports `--memcached_port` and the operator's `memcachedPort`. Since v1.31 that port ignores the password, so
+    /// it passes only with TLS and a CA for client certificates.
     ///
     /// ## Why it matters
     /// Whoever reaches the port can read, change and delete all data. In a container, Dragonfly has no protected mode.

@@ -16,12 +16,13 @@ rule! {
     /// Dragonfly's port is open outside the cluster without a password or TLS
     ///
     /// ## What it checks
-    /// The main port and the admin port, where a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or a `hostPort`
-    /// opens them. The operator's `serviceSpec` counts. High without a password, also on an admin port with `--admin_nopass`;
-    /// medium with one, but without TLS. That is only info for a load balancer that is internal, limits its source ranges or
-    /// terminates TLS. NetworkPolicies are not considered.
+    /// The rule reports the main port and the admin port if a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or
+    /// a `hostPort` opens them. The operator's `serviceSpec` counts too. NetworkPolicies are not considered.
     ///
-    /// From ruleset 0.4, the memcached port is high too, since it [ignores the password](dragonfly-auth-missing.md).
+    /// - A port without a password is high. So are an admin port with `--admin_nopass`, and the memcached port, which
+    ///   [ignores the password](dragonfly-auth-missing.md).
+    /// - A port with a password but without TLS is medium. It is only info behind a load balancer that is internal, limits its
+    ///   source ranges or terminates TLS.
     ///
     /// ## Why it matters
     /// Scanners find an open port 6379 within hours. Without TLS the password and all data cross the network in the clear.

@@ -15,11 +15,11 @@ rule! {
     /// Dragonfly has no memory limit
     ///
     /// ## What it checks
-    /// Dragonfly's container has a memory limit: its own, its Pod's, or that of a LimitRange.
+    /// The rule reports a Dragonfly that has no memory limit from its container, its Pod or a LimitRange.
     ///
     /// ## Why it matters
     /// Dragonfly derives its maxmemory from the limit. Without one it takes 80% of the memory that its node has free at the
-    /// start, which other Pods count on too. With `--maxmemory`, nothing bounds its buffers.
+    /// start, which other Pods count on too. Even with `--maxmemory`, nothing limits its buffers.
     ///
     /// ## Fails
     /// ```yaml

@@ -18,8 +18,8 @@ rule! {
     /// Dragonfly's maxmemory leaves no room below the memory limit
     ///
     /// ## What it checks
-    /// A `--maxmemory` is at most 90% of the memory limit, also one that a `resourceFieldRef` makes of the limit. The finding is
-    /// high above the limit, and medium up to it. Without the flag Dragonfly takes 80%, and passes.
+    /// The rule reports a `--maxmemory` above 90% of the memory limit, also one that a `resourceFieldRef` copies from the limit. The
+    /// finding is high above the limit, and medium up to it. Without the flag Dragonfly takes 80%, and passes.
     ///
     /// ## Why it matters
     /// The limit counts the whole process, which holds more than its data. By default Dragonfly lets that grow to 1.25 times

@@ -16,8 +16,8 @@ rule! {
     /// Dragonfly's password is written in plain text
     ///
     /// ## What it checks
-    /// Neither `requirepass` nor `masterauth` is written out in arguments, a flag file or a variable. Placeholders pass. The finding
-    /// names the place, never the password.
+    /// The rule reports a `requirepass` or `masterauth` that is written out in arguments, a flag file or a variable. Placeholders
+    /// pass. The finding names the place, never the password.
     ///
     /// ## Why it matters
     /// Everybody who may view the namespace can read workloads and ConfigMaps, and both end up in Git.

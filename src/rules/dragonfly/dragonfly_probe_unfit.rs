@@ -15,9 +15,13 @@ rule! {
     /// Dragonfly's probes are missing, or restart a healthy server
     ///
     /// ## What it checks
-    /// Dragonfly has a readiness probe (low). A liveness probe that waits for an answer has a timeout of 5 s or more (low). On a
-    /// claim and without a startup probe, the liveness probe does not demand PONG (medium). The probes of Dragonfly's chart and
-    /// operator pass.
+    /// The rule reports these cases:
+    ///
+    /// - There is no readiness probe (low).
+    /// - A liveness probe waits for an answer, and has a timeout below 5 s (low).
+    /// - A liveness probe demands PONG from a server that has a claim and no startup probe (medium).
+    ///
+    /// The probes of Dragonfly's chart and operator pass.
     ///
     /// ## Why it matters
     /// Without a readiness probe, clients come before the port is open. A slow command delays the other connections of its

@@ -16,8 +16,8 @@ rule! {
     /// Dragonfly's memory request is below its limit
     ///
     /// ## What it checks
-    /// The memory request of Dragonfly's container is its limit. A limit without a request passes: Kubernetes copies it. A Pod
-    /// with memory of its own (`spec.resources`) is not checked.
+    /// The rule reports a Dragonfly whose memory request is below its limit. A limit without a request passes, because Kubernetes
+    /// uses it as the request. A Pod with memory settings of its own (`spec.resources`) is not checked.
     ///
     /// ## Why it matters
     /// Dragonfly sizes itself by the limit, and the scheduler plans with the request. On a full node, a Pod above its request

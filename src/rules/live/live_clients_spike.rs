@@ -15,8 +15,8 @@ rule! {
     /// A running server has almost as many clients as it takes
     ///
     /// ## What it checks
-    /// `connected_clients` of `INFO` against `maxclients`: more than 80% is medium. A server that refuses the audit's own
-    /// connection with `max number of clients reached` is high.
+    /// The rule compares `connected_clients` of `INFO` with `maxclients`. More than 80% is medium. It is high if the server refuses
+    /// the audit's own connection with `max number of clients reached`.
     ///
     /// ## Why it matters
     /// At the limit every new connection is refused, including those of redis-cli, probes and replicas. The usual cause is a client
@@ -38,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: `CLIENT LIST` shows who they are and how long they have been idle.
+    /// Manual fix: `CLIENT LIST` shows who the clients are and how long they have been idle.
     ///
     /// ## Sources
     /// Redis, "Redis client handling".

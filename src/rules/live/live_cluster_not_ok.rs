@@ -15,8 +15,8 @@ rule! {
     /// A running node says that its Redis Cluster is down
     ///
     /// ## What it checks
-    /// `cluster_state` of `CLUSTER INFO`. If slots are unassigned, or the cluster has agreed that their master failed,
-    /// `live-slots-uncovered` is reported instead.
+    /// The rule reports a node whose `cluster_state` in `CLUSTER INFO` is not `ok`. If slots are unassigned, or the cluster has
+    /// agreed that their master failed, `live-slots-uncovered` is reported instead.
     ///
     /// ## Why it matters
     /// The node answers every command with CLUSTERDOWN. It can't reach most of the masters: they are down, the bus port (client

@@ -18,12 +18,12 @@ rule! {
     /// A running server has other directives than its configuration
     ///
     /// ## What it checks
-    /// `CONFIG GET` of each directive that the configuration certainly sets, as far as it takes a number, a size, a word of a
-    /// list, or save points. maxmemory is left to `live-maxmemory-differs`. Passwords are never asked for.
+    /// The rule compares the directives that the configuration is known to set with the answers to `CONFIG GET`. It covers numbers,
+    /// sizes, fixed choices and save points, and never asks for a password. `live-maxmemory-differs` checks maxmemory.
     ///
     /// ## Why it matters
-    /// It was changed with `CONFIG SET`, or the configuration changed after the start. Either way the server behaves differently
-    /// after its next restart. Medium for persistence and eviction, otherwise low.
+    /// Somebody ran `CONFIG SET`, or the configuration changed after the start. Either way the server behaves differently after
+    /// its next restart. The finding is medium for persistence and eviction, and otherwise low.
     ///
     /// ## Fails
     /// ```yaml

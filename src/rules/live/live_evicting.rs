@@ -18,12 +18,12 @@ rule! {
     /// A running server evicts keys
     ///
     /// ## What it checks
-    /// `evicted_keys` of `INFO`, where the server is full now: it uses at least 90% of its maxmemory, not counting replica and AOF
-    /// buffers. Keys that were evicted long ago are left alone.
+    /// The rule reports a server that has `evicted_keys` in `INFO` and is full now. Full means at least 90% of its maxmemory, not
+    /// counting replica and AOF buffers. A server that evicted keys earlier and has room again passes.
     ///
     /// ## Why it matters
-    /// Evicted keys are gone. A cache is meant to evict, and only loses hits: low. If keys are persisted too, or only those with a
-    /// TTL are evicted, the loss is probably unintended: medium.
+    /// Evicted keys are gone. The finding is low for a cache, which is meant to evict and only loses hits. It is medium if the
+    /// server persists its keys, or evicts only those with a TTL, because the loss is then probably unintended.
     ///
     /// ## Fails
     /// ```yaml

@@ -16,12 +16,12 @@ rule! {
     /// A running server holds far more memory than its data take
     ///
     /// ## What it checks
-    /// `used_memory_rss` of `INFO` against `used_memory`: half again as much, and at least 100 MiB more. A small server always looks
-    /// fragmented, since the program itself counts too.
+    /// The rule reports a server whose `used_memory_rss` in `INFO` is more than 1.5 times its `used_memory`, and at least 100 MiB above
+    /// it. The second condition keeps out small servers, which always look fragmented because the program itself counts too.
     ///
     /// ## Why it matters
-    /// maxmemory counts the data, the kernel counts what is held. Where that comes near the memory limit (90%) the server is killed
-    /// although its maxmemory is right: medium, else low.
+    /// maxmemory counts only the data, but the kernel counts all memory that the process holds. So a server can be killed although
+    /// its maxmemory is right. The finding is medium from 90% of the memory limit, and otherwise low.
     ///
     /// ## Fails
     /// ```yaml

@@ -15,10 +15,11 @@ rule! {
     /// The cache hit ratio of a running server is below 90%
     ///
     /// ## What it checks
-    /// `keyspace_hits` and `keyspace_misses` of `INFO`, once at least 10,000 keys were asked for. Both count from the server's start.
+    /// The rule computes the hit ratio from `keyspace_hits` and `keyspace_misses` of `INFO`, once there were at least 10,000
+    /// lookups. Both numbers count from the server's start.
     ///
     /// ## Why it matters
-    /// Each miss of a cache is a request to the backend. Where a server holds queues or locks, misses are its normal life.
+    /// Each miss of a cache is a request to the backend. For a server that holds queues or locks, misses are normal.
     ///
     /// ## Fails
     /// ```yaml

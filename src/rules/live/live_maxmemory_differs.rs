@@ -24,17 +24,18 @@ rule! {
     /// A running server has another maxmemory than it ought to
     ///
     /// ## What it checks
-    /// The maxmemory that runs against the one that the configuration sets. Where the limit of the running container is no
-    /// longer that of its Pod template (a resize in place), against the one that this limit gives: a higher maxmemory than that
-    /// is wrong, and one that was left behind at the old value. Data that the next Pod could not load under the template's limit
-    /// is high, and a maxmemory that allows such data is medium, unless a VerticalPodAutoscaler sets the memory.
+    /// The rule compares a running server's maxmemory with the one that its configuration sets. The finding is high if the server
+    /// has no maxmemory, or one that the memory limit can't hold. Both are reported even if the configuration can't be read.
     ///
-    /// No maxmemory at all, or one that the memory limit can't hold, is high. Both are reported even if the configuration can't be
-    /// read.
+    /// After a resize in place, the container's limit differs from that of its Pod template. The rule then reports:
+    ///
+    /// - a maxmemory that is too high for the new limit, or that stayed at the old, lower value;
+    /// - data that the next Pod could not load under the template's limit (high), or a maxmemory that allows so much data (medium).
+    ///   This is not checked if a VerticalPodAutoscaler sets the memory.
     ///
     /// ## Why it matters
-    /// What was set by hand is gone at the next start. Above its share of the limit that holds now the server is killed before
-    /// it evicts anything, and below it memory that was paid for goes unused.
+    /// A value that was set by hand is gone at the next start. If maxmemory is too high for the limit, the server is killed before
+    /// it evicts anything. If it is too low, reserved memory goes unused.
     ///
     /// ## Fails
     /// ```yaml
@@ -54,8 +55,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: choose which of the two is right. The line that sets the running server is given where the data fit into
-    /// the new maxmemory: else it would evict keys, or refuse writes.
+    /// Manual fix: choose which of the two is right. The finding gives a `CONFIG SET` command only if the data fit the new
+    /// maxmemory, because the server would otherwise evict keys or refuse writes.
     ///
     /// ## Sources
     /// Redis, "Key eviction"; Kubernetes, "Resize CPU and Memory Resources assigned to Containers".

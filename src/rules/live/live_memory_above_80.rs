@@ -18,9 +18,9 @@ rule! {
     /// A running server uses more than 80% of its maxmemory
     ///
     /// ## What it checks
-    /// `used_memory` of `INFO` against the running maxmemory, without the buffers that Redis itself leaves out
-    /// (`mem_not_counted_for_evict`). A server that evicts any key (`allkeys-*`) is meant to be full:
-    /// there `live-evicting` and `live-hit-ratio-below-90` tell more. For a queue, `live-queue-filling` applies instead.
+    /// The rule compares `used_memory` of `INFO` with the running maxmemory, without the buffers that Redis itself leaves out
+    /// (`mem_not_counted_for_evict`). A server with an `allkeys-*` policy is meant to be full; see `live-evicting`
+    /// and `live-hit-ratio-below-90` for it. For a queue, `live-queue-filling` applies instead.
     ///
     /// ## Why it matters
     /// At 100% a server without eviction refuses every write, and one that evicts keys with a time to live loses them early.
@@ -41,8 +41,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix. Where the limit that holds now leaves room for a higher maxmemory, the line is given that sets it until
-    /// the next start; more than that takes a higher limit, or fewer keys.
+    /// Manual fix. If the memory limit leaves room for a higher maxmemory, the finding gives the command that sets it until the
+    /// next start. Otherwise raise the limit, or delete keys.
     ///
     /// ## Sources
     /// Redis, "Key eviction".

@@ -20,8 +20,8 @@ rule! {
     /// A running server is close to its container's memory limit
     ///
     /// ## What it checks
-    /// The memory in use against the container's current limit. In use is the larger of `used_memory` and `used_memory_rss` of
-    /// `INFO`, the latter without 12 MiB for the program's own pages.
+    /// The rule compares the memory in use with the container's current limit. It takes the larger of `used_memory`
+    /// and `used_memory_rss` of `INFO`, after subtracting 12 MiB for the program itself from the latter.
     ///
     /// A server is reported above 75% of the limit if nothing will stop its growth: it has no maxmemory, or one that the limit
     /// can't hold. With a maxmemory that fits, it is reported from 90%. A full cache at the maxmemory that the policy derives is

@@ -14,8 +14,8 @@ rule! {
     /// A running server was blocked for a second or longer
     ///
     /// ## What it checks
-    /// The time that the last fork took (`latest_fork_usec` of `INFO`), and the longest pauses that `LATENCY LATEST` knows:
-    /// the server writes these down where `latency-monitor-threshold` is above 0. One second or more is reported.
+    /// The rule reports a pause of one second or more. It reads the time of the last fork (`latest_fork_usec` of `INFO`), and the
+    /// pauses in `LATENCY LATEST`. The server records those only if `latency-monitor-threshold` is above 0.
     ///
     /// ## Why it matters
     /// Redis serves all clients with one thread. While it forks for a snapshot, waits for a disk or runs one slow command, no client

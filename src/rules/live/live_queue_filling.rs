@@ -21,7 +21,8 @@ rule! {
     /// A running queue uses more than half of its maxmemory
     ///
     /// ## What it checks
-    /// `used_memory` of a server whose purpose is `queue`, against its running maxmemory. Medium above 50%, and high from 95%.
+    /// The rule compares `used_memory` with the running maxmemory of a server whose purpose is `queue`. The finding is medium above
+    /// 50%, and high from 95%.
     ///
     /// ## Why it matters
     /// Taking a job is a write too. So a full queue stops its workers as well as its producers, and does not drain by itself.

@@ -15,8 +15,8 @@ rule! {
     /// Running Sentinels could not agree on a failover
     ///
     /// ## What it checks
-    /// Each Sentinel is asked by `SENTINEL CKQUORUM` for every master that it watches whether enough others are there: as many as the
-    /// quorum says to call a master down, and a majority to let one of them act.
+    /// The rule runs `SENTINEL CKQUORUM` on each Sentinel, for every master that it watches. A failover requires a quorum of
+    /// Sentinels to declare the master down, and a majority to elect the one that acts.
     ///
     /// ## Why it matters
     /// Everything works until the master fails. Then no replica is promoted.

@@ -16,11 +16,11 @@ rule! {
     /// A running replica is behind its master
     ///
     /// ## What it checks
-    /// On a replica, that the link to its master is up, unless it is syncing or loading. A link that has never been up is checked
-    /// again for 8 seconds, because a master waits before the first sync (`repl-diskless-sync-delay`).
+    /// On a replica, the rule reports a link to the master that is down, unless the replica is syncing or loading. A link that has
+    /// never been up is checked again for 8 seconds, because a master waits before the first sync (`repl-diskless-sync-delay`).
     ///
-    /// On a master, that each online replica has answered within 10 seconds and lacks less than the backlog holds. Replicas
-    /// acknowledge once a second, so they get 5 seconds to reach the offset that the master had at first.
+    /// On a master, it reports an online replica that has not answered for 10 seconds, or is further behind than the backlog holds.
+    /// Replicas acknowledge once a second, so they get 5 seconds to reach the offset that the master had at first.
     ///
     /// ## Why it matters
     /// A failover loses what the replica has not got. One that lacks more than the backlog needs a full copy after the next

@@ -15,7 +15,8 @@ rule! {
     /// A running server fails to save its data
     ///
     /// ## What it checks
-    /// By `INFO persistence` that the last snapshot, the last write to the append-only file and its last rewrite went well.
+    /// The rule reads `INFO persistence`. It reports a failure of the last snapshot, of the last write to the append-only file, or
+    /// of that file's last rewrite.
     ///
     /// ## Why it matters
     /// With the last snapshot failed the server refuses every write (MISCONF), unless `stop-writes-on-bgsave-error` is off; then a

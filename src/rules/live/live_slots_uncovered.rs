@@ -16,9 +16,9 @@ rule! {
     /// Slots of a running Redis Cluster have no working master
     ///
     /// ## What it checks
-    /// By `CLUSTER INFO`, that all 16384 slots are assigned and none is in `cluster_slots_fail`, on which a majority of masters has
-    /// agreed. Slots whose master only this node can't reach are left to `live-cluster-not-ok`. Which slots are missing comes from
-    /// `CLUSTER SHARDS` (Redis 7).
+    /// The rule reads `CLUSTER INFO`. It reports any of the 16384 slots that are unassigned, or whose master has failed in the view
+    /// of most masters (`cluster_slots_fail`). If only this node can't reach the master, `live-cluster-not-ok` is reported instead.
+    /// The numbers of the missing slots come from `CLUSTER SHARDS` (Redis 7).
     ///
     /// ## Why it matters
     /// Keys in these slots can be neither read nor written; with `cluster-require-full-coverage yes`, the default, no key can.
@@ -41,7 +41,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: whether the master comes back with its data, a replica takes its place, or the slots start empty.
+    /// Manual fix: bring the master back with its data, promote a replica, or assign the slots again without their data.
     ///
     /// ## Sources
     /// Redis, "Redis cluster specification"; `CLUSTER INFO`, `CLUSTER SHARDS`.

@@ -21,17 +21,19 @@ rule! {
     /// Dragonfly exits at its start
     ///
     /// ## What it checks
-    /// maxmemory is at least 256 MiB for each thread. Without `--maxmemory` it is 80% of the memory limit, so a thread needs
-    /// 320Mi of that. The threads are `--proactor_threads`, else the CPU limit rounded up (cgroup v2), else the node's cores.
-    /// Before v1.38 a CPU limit wins over the flag; where the image's tag names no release, the lower number counts. If the
-    /// node decides, the finding is medium, and is reported where the memory holds fewer than 16 threads.
+    /// Dragonfly exits unless its maxmemory is at least 256 MiB for each thread. Without `--maxmemory` it takes 80% of the memory
+    /// limit, so each thread requires 320Mi of the limit.
+    ///
+    /// The number of threads is `--proactor_threads`, or else the CPU limit rounded up (cgroup v2), or else the node's cores.
+    /// Before v1.38 a CPU limit overrides the flag. If the image's tag names no release, the lower number counts. If the node's
+    /// cores decide, the rule reports memory that holds fewer than 16 threads, as a medium finding.
     ///
     /// Dragonfly also exits for `--tls` without a password or a client CA, for the variable `DFLY_PASSWORD` (since v1.14), for a
-    /// maxmemory that is no size, for a flag and its value in one word with a blank, and for Redis' options such as
-    /// `--appendonly` and `--maxmemory-policy`.
+    /// maxmemory that is not a size, and for a flag and its value in one argument with a space. It exits for Redis' options too,
+    /// such as `--appendonly` and `--maxmemory-policy`; these are medium if the tag names a release after v1.40, the newest that
+    /// Plimsoll knows.
     ///
-    /// From ruleset 0.4, the rule also knows these reasons. They are medium unless the tag names a release up to v1.40, the
-    /// newest that was read. Redis' options are medium under the tag of a newer release.
+    /// The following causes are medium, unless the tag names a release up to v1.40:
     ///
     /// - A flag or a `DFLY_` variable names none of Dragonfly's flags, such as `DFLY_MAXMEMORY` in upper case.
     /// - The namespace has a Service named `dfly` or `dfly-…`, for which the kubelet sets such variables. A headless Service
