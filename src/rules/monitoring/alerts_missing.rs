@@ -13,8 +13,8 @@ rule! {
     /// No alert uses the metrics of Redis
     ///
     /// ## What it checks
-    /// Where a ServiceMonitor or PodMonitor scrapes the exporter, some PrometheusRule of the cluster uses a `redis_`
-    /// metric. It takes an audit of all namespaces.
+    /// If a ServiceMonitor or PodMonitor scrapes the exporter, at least one PrometheusRule in the cluster must use a
+    /// `redis_` metric. Only an audit of all namespaces checks this.
     ///
     /// ## Why it matters
     /// Metrics without alerts explain an outage afterwards, and prevent none.

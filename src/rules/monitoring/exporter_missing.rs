@@ -30,11 +30,11 @@ rule! {
     /// No exporter publishes the metrics of a server
     ///
     /// ## What it checks
-    /// A redis_exporter runs beside the server, or another workload runs one that is pointed at one of its Services
-    /// (`REDIS_ADDR`). A Datadog check in the Pod's annotations counts too. Files pass unless `required` is set: the
-    /// exporter may be deployed by other means. From ruleset 0.6, a missing exporter is low.
+    /// A server needs a redis_exporter, either in its own Pod or in another workload whose `REDIS_ADDR` names one of
+    /// its Services. A Datadog check in the Pod's annotations counts too. A missing exporter is a low finding. In files
+    /// it is reported only if `required` is set, because the exporter may be deployed by other means.
     ///
-    /// Under ruleset 0.6, an exporter beside a server that requires a password must have one too.
+    /// If the server requires a password, the exporter in its Pod must have one too. Otherwise the finding is medium.
     ///
     /// ## Why it matters
     /// Memory, evictions, the hit ratio and replication lag are known only to the server. Without them the first sign
@@ -70,12 +70,13 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `required`: report files too (default false; true in `production`).
+    /// `required`: report a missing exporter in files too. It is true under `bounded`, `resilient` and `production`,
+    /// and false otherwise.
     ///
     /// ## Fix safety
-    /// No automatic fix: the exporter needs the password, and adding it restarts the Pods. `fix --suggested --details` prints its lines, with the
-    /// server's hardening and the same kinds of limits. Before ruleset 0.7, `fix --suggested` turns on the exporter of a chart or an
-    /// operator. Turn the rule off if another agent collects the metrics.
+    /// No automatic fix: the exporter needs the password, and adding it restarts the Pods. `fix --suggested --details`
+    /// prints the lines to add. They follow the server's security context, and set the same kinds of limits. Turn the
+    /// rule off if another agent collects the metrics.
     ///
     /// ## Sources
     /// The metrics that `plimsoll generate alerts` needs.

@@ -12,13 +12,13 @@ rule! {
     /// Nothing scrapes the exporter
     ///
     /// ## What it checks
-    /// A ServiceMonitor, a PodMonitor or the annotation `prometheus.io/scrape` reaches the exporter beside a server.
-    /// Files are checked only for a monitor that names the wrong port; that there is none is reported by an audit of
-    /// all namespaces.
+    /// A ServiceMonitor, a PodMonitor or the annotation `prometheus.io/scrape` must reach the exporter in a server's
+    /// Pod. In files, the rule reports only a monitor that names the wrong port. An audit of all namespaces also
+    /// reports a missing monitor.
     ///
     /// ## Why it matters
-    /// A monitor names its port by name, and one that matches no port is ignored without any error. The exporter runs,
-    /// and no alert can fire.
+    /// A monitor refers to a port by its name. If no port has that name, Prometheus ignores the monitor without an
+    /// error. The exporter runs, but no alert can fire.
     ///
     /// ## Fails
     /// ```yaml

@@ -17,9 +17,12 @@ rule! {
     /// NetworkPolicies block the port on which peers talk
     ///
     /// ## What it checks
-    /// Where the NetworkPolicies of the Pods open a Redis port, together they also open the peers' port between the Pods, in
-    /// and out: the Cluster bus (`cluster-port`, else the port + 10000) or Sentinel's port. Low: no rule admits clients to the
-    /// server port of a Cluster or Sentinel set, whose clients connect to each Pod.
+    /// If NetworkPolicies open a Redis port of the Pods, they must also open the peers' port between those Pods, for
+    /// ingress and egress. That is the Cluster bus (`cluster-port`, by default the server's port + 10000) or Sentinel's
+    /// port.
+    ///
+    /// The clients of a Cluster or a Sentinel set connect to each Pod. So there is also a low finding if no policy
+    /// admits clients to the server port.
     ///
     /// ## Why it matters
     /// Nodes that can't use the bus mark each other as failed, and the Cluster stops serving. Sentinels that can't reach each

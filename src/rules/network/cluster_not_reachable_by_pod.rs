@@ -19,8 +19,8 @@ rule! {
     /// Cluster clients are redirected to addresses that they can't reach
     ///
     /// ## What it checks
-    /// A Redis Cluster behind a `LoadBalancer` or `NodePort` Service announces an outside address for each Pod. With
-    /// `cluster-preferred-endpoint-type hostname`, the announced name is one that DNS has. A `ClusterIP` Service as the seed
+    /// A Redis Cluster behind a `LoadBalancer` or `NodePort` Service must announce an outside address for each Pod.
+    /// With `cluster-preferred-endpoint-type hostname`, the announced name must exist in DNS. A `ClusterIP` Service
     /// passes, and so does an internal load balancer, whose network may route Pod addresses.
     ///
     /// ## Why it matters
@@ -53,7 +53,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix. Admission reads only the governing Service.
+    /// Manual fix. The webhook checks only the governing Service.
     ///
     /// ## Sources
     /// Redis, "Scale with Redis Cluster"; redis.conf, "CLUSTER DOCKER/NAT support".

@@ -23,18 +23,21 @@ rule! {
     /// A Redis port is open outside the cluster without a password or TLS
     ///
     /// ## What it checks
-    /// The ports of servers and Sentinels that a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or a
-    /// `hostPort` opens. High without authentication; medium with it, but without TLS. That is only info for a load balancer
-    /// that is internal, limits its source ranges or terminates TLS.
+    /// The rule reports a port of a server or Sentinel that is opened by a `LoadBalancer` or `NodePort` Service,
+    /// `externalIPs`, `hostNetwork` or a `hostPort`. The finding is high without authentication, and medium with
+    /// authentication but without TLS. The medium finding drops to info if the load balancer is internal, limits its
+    /// source ranges or terminates TLS.
     ///
-    /// Admission warns of a Service in front of a server without a password, whichever of the two comes second. It denies only
-    /// for the workload's own fields and its governing Service. Where there is a password, it reads no other Service.
+    /// The webhook warns about a Service in front of a server without a password, whichever of the two is created
+    /// first. It can deny only for the workload's own fields and its governing Service. If the server has a password,
+    /// the webhook reads no other Service.
     ///
-    /// An operator's resource is reported only without a password. From ruleset 0.3 on, that includes a `ValkeyCluster`, and
-    /// the fields `kubernetesConfig.service.serviceType` and `hostPort` of the resources that have them.
+    /// An operator's resource is reported only if it has no password. Its fields `kubernetesConfig.service.serviceType`
+    /// and `hostPort` count too.
     ///
-    /// From ruleset 0.6, a private image that looks like a copy of a public one is high too, unless it is known to require a
-    /// password. That is never denied. To have it judged exactly, [declare the image](../init.md#images-from-your-own-registry).
+    /// A private image that looks like a copy of a public one gets a high finding, unless it is known to require a
+    /// password. That finding is never denied. To have the image judged exactly,
+    /// [declare it](../init.md#images-from-your-own-registry).
     ///
     /// ## Why it matters
     /// Scanners find an open Redis within hours. Without TLS the password and all data cross the network in the clear.

@@ -16,12 +16,12 @@ rule! {
     /// A StatefulSet has no governing Service
     ///
     /// ## What it checks
-    /// `spec.serviceName` of a StatefulSet that runs Redis names a Service of its namespace.
+    /// `spec.serviceName` of a StatefulSet that runs Redis must name a Service in its namespace. The finding is medium
+    /// for a standalone server. It is low in files, because the Service may be deployed by other means.
     ///
     /// ## Why it matters
-    /// The governing Service gives each Pod its name in DNS. Without it replicas don't find their master, Sentinels don't
-    /// find each other, and Cluster nodes lose each other when their addresses change. Medium for a standalone server; low
-    /// for files, among which the Service need not be.
+    /// The governing Service gives each Pod its name in DNS. Without it replicas don't find their master, Sentinels
+    /// don't find each other, and Cluster nodes lose each other when their addresses change.
     ///
     /// ## Fails
     /// ```yaml
@@ -65,9 +65,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// `serviceName` can't be changed after creation. At admission it only warns, since the Service
-    /// may be applied a moment later.
+    /// No automatic fix, but `fix --suggested` can write the advice. `serviceName` can't be changed after creation. The
+    /// webhook only warns, since the Service may be applied a moment later.
     ///
     /// ## Sources
     /// Kubernetes, "StatefulSets", limitations.

@@ -17,13 +17,16 @@ rule! {
     /// A replica or Sentinel can't reach the master
     ///
     /// ## What it checks
-    /// For each replica, each Sentinel, and each master that a failover turns into a replica:
-    /// - where NetworkPolicies restrict its egress, one of them allows the master's Pods and port;
-    /// - one allows DNS over UDP too, if the master is given by name. A `podSelector` alone means the own namespace;
-    /// - where NetworkPolicies open the master's port to some Pods, they open it to this one;
-    /// - the master listens on the port that is named.
+    /// The rule checks each replica, each Sentinel, and each master that a failover can turn into a replica:
     ///
-    /// Medium: the master's name has another namespace than the Service of that name, as a rename leaves it.
+    /// - If NetworkPolicies restrict its egress, one of them must allow the master's Pods and port.
+    /// - If it finds the master by name, one of them must also allow DNS over UDP. A `podSelector` alone covers only
+    ///   the policy's own namespace.
+    /// - If NetworkPolicies open the master's port to some Pods, they must open it to this one.
+    /// - The master must listen on the port that is named.
+    ///
+    /// There is a medium finding if the master's address names one namespace, but its Service is in another. This
+    /// happens when a namespace is renamed.
     ///
     /// ## Why it matters
     /// All Pods start and get ready. But the replicas hold no data, and the Sentinels take the master for down and find no
@@ -59,8 +62,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix. No profile denies it: policies add up, and one that is deployed by other means, or is of a network
-    /// plugin's own kind, may allow the traffic.
+    /// Manual fix. No profile denies it, because another policy may allow the traffic. That could be one that is
+    /// deployed by other means, or one of a network plugin's own kind.
     ///
     /// ## Sources
     /// Kubernetes, "Network Policies". No network plugin was run.

@@ -13,9 +13,9 @@ rule! {
     /// A mesh's proxy hides the Pods' addresses from Sentinel
     ///
     /// ## What it checks
-    /// Pods of a Sentinel set that get the sidecar of Istio, Linkerd, Kuma or Consul, by their own labels and annotations or
-    /// their Namespace's, exclude the ports of Redis and Sentinel from it. A server with `replica-announce-ip` passes, and so does
-    /// a Sentinel with `sentinel announce-ip`.
+    /// If the Pods of a Sentinel set get the sidecar of Istio, Linkerd, Kuma or Consul, they must exclude the ports of
+    /// Redis and Sentinel from it. Plimsoll reads the labels and annotations of the Pods and of their Namespace. A
+    /// server with `replica-announce-ip` passes, and so does a Sentinel with `sentinel announce-ip`.
     ///
     /// ## Why it matters
     /// A master knows its replicas by the source of their connections, which is now its own proxy (127.0.0.6 with Istio).

@@ -28,9 +28,11 @@ rule! {
     /// No NetworkPolicy limits who may connect
     ///
     /// ## What it checks
-    /// A NetworkPolicy for ingress selects the Pods, and none of its rules opens a Redis port to everybody (`ports`
-    /// without `from`). Files that hold no NetworkPolicy for the namespace pass unless `required` is set: it may be
-    /// deployed by other means. For a Helm release, a NetworkPolicy in a file beside its values counts too.
+    /// A NetworkPolicy for ingress must select the Pods, and none of its rules may open a Redis port to everybody
+    /// (`ports` without `from`). For a Helm release, a NetworkPolicy in a file beside its values counts too.
+    ///
+    /// Files without any NetworkPolicy for the namespace are reported only if `required` is set, because the policy may
+    /// be deployed by other means.
     ///
     /// ## Why it matters
     /// By default every Pod of the cluster can reach every other. One compromised Pod anywhere can then guess the password
@@ -61,12 +63,14 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `required`: report files without any NetworkPolicy too (default false; true in `production`).
+    /// `required`: report files without any NetworkPolicy too. It is true under `bounded`, `resilient` and
+    /// `production`, and false otherwise.
     ///
     /// ## Fix safety
-    /// Manual fix: only you know the clients, and a policy that forgets one cuts it off. The example admits its namespace, and
-    /// everybody to the exporter. `fix --suggested --details` adds the namespaces of the clients among your files. Policies of a network
-    /// plugin's own kinds are not read; turn the rule off if you use those.
+    /// Manual fix: only you know the clients, and a policy that forgets one cuts it off. The example opens Redis to its
+    /// own namespace, and the exporter to everybody. `fix --suggested --details` adds the namespaces of the clients in
+    /// your files. Plimsoll does not read policies of a network plugin's own kinds, so turn the rule off if you use
+    /// those.
     ///
     /// ## Sources
     /// Kubernetes, "Network Policies". Redis, "Security".

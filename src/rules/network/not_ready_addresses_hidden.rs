@@ -19,10 +19,14 @@ rule! {
     /// The governing Service hides the peers that a Pod needs to get ready
     ///
     /// ## What it checks
-    /// The governing Service of a Sentinel or Cluster set has `publishNotReadyAddresses: true` where getting ready takes a peer's
-    /// name: the Pods use that Service's names, and either a readiness or startup probe demands a peer (a replication link,
-    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass, and so does a set like redis-ha's:
-    /// its probe lets a master pass alone, and its replicas reach that master through a Service for each Pod.
+    /// The governing Service of a Sentinel set or Cluster must have `publishNotReadyAddresses: true` if a Pod can't get
+    /// ready without a peer's DNS name. That is so if the Pods use that Service's names, and one of these holds:
+    ///
+    /// - A readiness or startup probe demands a peer, such as a replication link or `cluster_state:ok`.
+    /// - The start script waits for DNS.
+    ///
+    /// Pods that get ready on their own pass. So does a set like that of the chart redis-ha, whose master gets ready
+    /// alone and is reached through a Service for each Pod.
     ///
     /// ## Why it matters
     /// DNS answers only for ready Pods. After all Pods have restarted together, each waits for a name that exists only once
@@ -56,7 +60,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Unsafe: clients that use the same Service then get Pods that are not ready too.
+    /// Unsafe: clients of the same Service are then also sent to Pods that are not ready.
     ///
     /// ## Sources
     /// Kubernetes, "DNS for Services and Pods".

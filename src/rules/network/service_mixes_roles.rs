@@ -19,9 +19,13 @@ rule! {
     /// A Service selects the master and its replicas alike
     ///
     /// ## What it checks
-    /// No load-balanced Service leads to the server port of both a master and its replicas. These pass: a Service that is named,
-    /// labelled or annotated as one for reads; a headless one; one that also carries Sentinel's port; one that selects by a role
-    /// label; one beside a Service for the master Pod of the same set; Redis Cluster; replicas that accept writes.
+    /// The rule reports a load-balanced Service that leads to the server port of both a master and its replicas. It
+    /// skips Redis Cluster and replicas that accept writes. A Service also passes if:
+    ///
+    /// - its name, labels or annotations say that it is for reads;
+    /// - it is headless, or also has Sentinel's port;
+    /// - it selects by a role label;
+    /// - the same set has another Service for the master's Pod.
     ///
     /// ## Why it matters
     /// Each connection lands on any Pod. Writes fail with `READONLY` on those that reach a replica, which looks random and passes
@@ -53,7 +57,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: manifests don't show who writes. Admission reads only the governing Service.
+    /// Manual fix: manifests don't show which clients write. The webhook checks only the governing Service.
     ///
     /// ## Sources
     /// Redis, "Replication": read-only replica.

@@ -19,17 +19,17 @@ rule! {
     /// Clients in other Pods can't reach the server
     ///
     /// ## What it checks
-    /// A server or Sentinel does not `bind` only loopback addresses, nor has `protected-mode yes` without a password. One whose
-    /// clients may all be in its Pod passes: the Pod has other containers, and no Service leads to the port.
+    /// The rule reports these faults:
     ///
-    /// A Service for Redis leads to a port on which the server listens, whatever `containerPort` says. That is low for a headless
-    /// Service, whose clients may know the right port.
-    ///
-    /// From ruleset 0.3, `bind` also covers the IP family of a single-stack Service: `0.0.0.0` and `*` are IPv4 only, `::` is
-    /// IPv6 only.
-    ///
-    /// From ruleset 0.4, a Service's port for Redis does not lead to the exporter, and a Service that is named or labelled for the
-    /// workload selects some Pod. Labels that controllers add, and labels for a role such as `role: master`, count as present.
+    /// - A server or Sentinel binds only loopback addresses, or has `protected-mode yes` without a password. It passes
+    ///   if its clients may all be in its own Pod: the Pod has other containers, and no Service leads to the port.
+    /// - `bind` does not cover the IP family of a single-stack Service. `0.0.0.0` and `*` are IPv4 only, and `::` is
+    ///   IPv6 only.
+    /// - A Service for Redis leads to a port on which the server does not listen, whatever `containerPort` says. This
+    ///   is low for a headless Service, whose clients may know the right port.
+    /// - A Service's port for Redis leads to the exporter.
+    /// - A Service that is named or labelled for the workload selects no Pod. Labels that controllers add, and role
+    ///   labels such as `role: master`, count as present.
     ///
     /// ## Why it matters
     /// Probes with `redis-cli` connect from inside the Pod and pass, so the Pod is ready while each client gets "Connection
@@ -49,8 +49,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// Set a password before you open the server. Admission reads only the governing Service.
+    /// No automatic fix, but `fix --suggested` can write the advice. Set a password before you open the server. The
+    /// webhook checks only the governing Service.
     ///
     /// ## Sources
     /// redis.conf, "bind" and "protected-mode".

@@ -14,22 +14,24 @@ rule! {
     /// A field of an operator's resource has no effect
     ///
     /// ## What it checks
-    /// The operator reads each field that the resource sets. It finds:
+    /// The rule reports these fields, which the operator accepts and then ignores:
     ///
-    /// - OpsTree: `maxMemoryPercentOfLimit` without a memory limit, or without the feature gate
-    ///   GenerateConfigInInitContainer; an `additionalRedisConfig` whose ConfigMap lacks the key `redis-additional.conf`;
-    ///   a line of `dynamicConfig` that CONFIG SET refuses; the `quorum` of embedded Sentinels.
-    /// - OpsTree's RedisReplication, from ruleset 0.3: `TLS`, which does not reach the embedded Sentinels. That is high: they
-    ///   can't watch servers that take only TLS.
-    /// - OpsTree's RedisCluster: `spec.resources`, the top-level `additionalRedisConfig`, a role's percentage or
-    ///   `dynamicConfig`, and a claim template without `persistenceEnabled`.
-    /// - ValkeyCluster: an entry of `config` that the operator's own directives override.
+    /// - In OpsTree's resources: `maxMemoryPercentOfLimit` without a memory limit, or without the feature gate
+    ///   GenerateConfigInInitContainer; an `additionalRedisConfig` whose ConfigMap lacks the key
+    ///   `redis-additional.conf`; a line of `dynamicConfig` that CONFIG SET refuses; the `quorum` of embedded
+    ///   Sentinels.
+    /// - In OpsTree's RedisReplication: `TLS`, which does not apply to the embedded Sentinels. This finding is high,
+    ///   because they can't watch servers that accept only TLS.
+    /// - In OpsTree's RedisCluster: `spec.resources`, the top-level `additionalRedisConfig`, a role's
+    ///   `maxMemoryPercentOfLimit` or `dynamicConfig`, and a claim template without `persistenceEnabled`.
+    /// - In a ValkeyCluster: an entry of `config` that the operator's own directives override.
     ///
-    /// Only a StatefulSet that the operator made shows the gate. Without one, the message says that it depends on the gate.
+    /// Plimsoll can tell whether the feature gate is on only from a StatefulSet that the operator made. Without one,
+    /// the message says that the finding depends on the feature gate.
     ///
     /// ## Why it matters
     /// The API server accepts these fields and the operator reports nothing. The resource reads as if Redis had a
-    /// maxmemory, a memory limit or a volume, and the servers run without.
+    /// maxmemory, a memory limit or a volume, but the servers have none.
     ///
     /// ## Fails
     /// ```yaml

@@ -15,15 +15,15 @@ rule! {
     /// The operator makes no workloads of a resource, or rolls out no change
     ///
     /// ## What it checks
-    /// The operator can carry out a RedisFailover. It cannot with:
+    /// The rule reports a RedisFailover that its operator can't apply, because it has one of these:
     ///
     /// - a line of `redis.customConfig` that CONFIG SET refuses, such as `databases 4` or `maxmemory 1Gi`;
     /// - a custom probe without a handler;
     /// - a name longer than 48 characters, or a `bootstrapNode` without a host;
-    /// - under Freshworks' operator, a `maxmemory` in `customConfig` above the memory request (else the limit) less
-    ///   `reservedPodMemoryPercent`, which is 10 by default.
+    /// - a `maxmemory` in `customConfig` that is too high for Freshworks' operator. That operator reserves
+    ///   `reservedPodMemoryPercent` (10 by default) of the memory request, or of the limit if there is no request.
     ///
-    /// From ruleset 0.4, the same holds for a Dragonfly whose `snapshot` has a `cron` without a claim or `dir`, or two claims.
+    /// It also reports a Dragonfly whose `snapshot` has two claims, or has a `cron` but neither a claim nor a `dir`.
     ///
     /// ## Why it matters
     /// `kubectl apply` succeeds, and only the operator's log says what went wrong. A new resource gets no Pods, or the
@@ -54,7 +54,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: once the operator goes on, it applies everything that has been waiting.
+    /// Manual fix: once the resource is valid, the operator applies every change that has been waiting.
     ///
     /// ## Sources
     /// Spotahome's redis-operator at 632aa3d and Freshworks' at 7bf309b, and dragonfly-operator at b28637d; see [Operators](../operators.md).

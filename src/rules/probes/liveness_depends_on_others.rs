@@ -24,13 +24,13 @@ rule! {
     /// The liveness probe fails when another server does
     ///
     /// ## What it checks
-    /// The liveness probe of a server or Sentinel asks only its own Pod. It does not connect to the master or a Service, and
-    /// does not demand `master_link_status` or `cluster_state`. Mounted scripts are read; Bitnami's
-    /// `ping_liveness_local_and_master.sh` is known by its name.
+    /// The liveness probe of a server or Sentinel must ask only its own Pod. It must not connect to the master or a
+    /// Service, or demand `master_link_status` or `cluster_state`. Plimsoll reads mounted scripts, and knows Bitnami's
+    /// `ping_liveness_local_and_master.sh` by its name.
     ///
     /// ## Why it matters
-    /// A restart can't repair another server. While the master is away, the kubelet restarts every replica, and these were
-    /// the copies that could still serve reads or take over.
+    /// A restart can't repair another server. While the master is down, the kubelet restarts every replica, although
+    /// the replicas could still serve reads or take over.
     ///
     /// ## Fails
     /// ```yaml
@@ -54,8 +54,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// It does so for Bitnami's charts. Questions about other servers belong in the readiness probe.
+    /// No automatic fix, but `fix --suggested` can write the advice. It does so for Bitnami's charts. Checks of other
+    /// servers belong in the readiness probe.
     ///
     /// ## Sources
     /// Kubernetes, "Liveness, Readiness, and Startup Probes". The probe scripts of bitnami/redis 23.1.1.

@@ -37,13 +37,16 @@ rule! {
     /// The liveness probe restarts a server that is still loading
     ///
     /// ## What it checks
-    /// A liveness probe that demands PONG (by `grep`, a comparison or `redis-cli -e`) leaves the server time to load a full
-    /// data set: maxmemory at 100 MB/s, and slower in proportion under a CPU limit below one core. A startupProbe adds its time
-    /// only if it demands PONG too, since one that only connects passes at once.
-    /// A plain `redis-cli ping`, a tcpSocket and a probe that accepts LOADING pass while Redis loads.
+    /// A liveness probe that demands PONG (by `grep`, a comparison or `redis-cli -e`) must leave the server time to
+    /// load a full data set. Plimsoll assumes that the server loads its maxmemory at 100 MB/s, or proportionally slower
+    /// under a CPU limit below one core. A startupProbe adds time only if it demands PONG too, since one that only
+    /// connects passes at once.
     ///
-    /// From ruleset 0.7, a server with an append-only file needs 30 minutes at any size. Five minutes do if you wrote a
-    /// startupProbe that waits for the load, or if an operator makes the probes.
+    /// A server with an append-only file must get at least 30 minutes, whatever its size. Five minutes are enough if
+    /// you wrote a startupProbe that waits for the load, or if an operator makes the probes.
+    ///
+    /// A plain `redis-cli ping`, a tcpSocket probe and a probe that accepts LOADING all succeed while Redis loads, so
+    /// they are not reported.
     ///
     /// ## Why it matters
     /// Redis answers `-LOADING` until it has read its snapshot or append-only file. If the kubelet restarts it before that,
@@ -72,9 +75,9 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, or
-    /// those 30 minutes, so it fails nothing that passed. Unsafe on a running server. The fix is manual if a startupProbe
-    /// exists, or if the command may hold a password.
+    /// Safe on CREATE, and unsafe on a running server. The fix adds a startupProbe with the liveness probe's own
+    /// command. It allows three times the load time, and at least 30 minutes with an append-only file. The fix is
+    /// manual if a startupProbe exists, or if the command may hold a password.
     ///
     /// ## Sources
     /// spotahome/redis-operator#316, bitnami/charts#31373. Tried on Redis 7.0 and 8.8 and on Valkey 9.1: `redis-cli ping` exits 0 on LOADING, and 1

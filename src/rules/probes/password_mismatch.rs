@@ -18,12 +18,16 @@ rule! {
     /// The server gets another password than its probe sends
     ///
     /// ## What it checks
-    /// - `requirepass` is not the name of one of the container's variables. Kubernetes expands only `$(NAME)`, and only in
-    ///   `command`, `args` and `env`; nothing expands redis.conf. This is medium unless it makes a probe fail.
-    /// - A probe that demands PONG sends the server's password. It does not if both are written out and differ, if the server's is
-    ///   an undeclared `$(NAME)`, or if the probe takes a Secret's variable as `$(NAME)`, which the kubelet does not fill in for probes.
-    /// - If a [Secret among the files](../reference/input.md#secrets) ends in a line break, the server and the probe both keep it or both drop
-    ///   it. A shell drops it from a variable without quotes.
+    /// The rule reports three mistakes:
+    ///
+    /// - `requirepass` refers to one of the container's variables in a way that nothing expands. Kubernetes expands
+    ///   only `$(NAME)`, and only in `command`, `args` and `env`. Nothing expands variables in redis.conf. The finding
+    ///   is medium unless this makes a probe fail.
+    /// - A probe that demands PONG sends the wrong password. The two passwords may be written out and differ, or the
+    ///   server's may be an undeclared `$(NAME)`. Or the probe uses `$(NAME)` for a variable from a Secret, which the
+    ///   kubelet does not fill in for probes.
+    /// - A [Secret among the files](../reference/input.md#secrets) ends in a line break, and the server keeps it while
+    ///   the probe drops it, or the reverse. A shell drops it from a variable without quotes.
     ///
     /// Servers with ACL users are skipped, and so are images whose entrypoint sets the password.
     ///

@@ -23,17 +23,20 @@ rule! {
     /// A probe can never pass
     ///
     /// ## What it checks
-    /// No probe of a server or Sentinel connects to a port on which nothing in the Pod listens, speaks plain text to the TLS
-    /// port (or TLS or HTTP to the plain one), or demands PONG without the password that the server wants.
+    /// The rule reports a probe of a server or Sentinel that:
     ///
-    /// From ruleset 0.3, also: `redis-cli --tls` has `--cert` where the server demands one, as it does by default; and a
-    /// probe that demands PONG logs in as a user that is on and may run PING.
+    /// - connects to a port on which nothing in the Pod listens;
+    /// - speaks plain text to the TLS port, or TLS or HTTP to the plain port;
+    /// - runs `redis-cli --tls` without `--cert`, although the server demands a client certificate, as it does by
+    ///   default;
+    /// - demands PONG without the server's password, or as a user that is off or may not run PING.
     ///
-    /// `redis-cli ping` alone exits 0 on NOAUTH, so it passes. So does a probe whose container has `REDISCLI_AUTH`
-    /// (for Valkey's client also `VALKEYCLI_AUTH`) or may get it by `envFrom`. Scripts that can't be read and ports that a
-    /// sidecar may serve are skipped, and so are operators' workloads.
+    /// A plain `redis-cli ping` is not reported, because it exits with 0 on NOAUTH. A probe is taken to have the
+    /// password if its container has `REDISCLI_AUTH` (for Valkey's client also `VALKEYCLI_AUTH`), or may get it by
+    /// `envFrom`. The rule skips scripts that it can't read, ports that a sidecar may serve, and operators' workloads.
     ///
-    /// From ruleset 0.7, a Sentinel whose script looks the master up is taken to listen on its written `port`. That is never denied.
+    /// If a Sentinel's script looks the master up, Plimsoll assumes that the Sentinel listens on the `port` that the
+    /// script writes. Such a finding is never denied.
     ///
     /// ## Why it matters
     /// A readiness probe that never passes keeps the Pod out of its Services and stops the rollout. A liveness or startup

@@ -34,12 +34,13 @@ rule! {
     /// A liveness probe starts before Redis could
     ///
     /// ## What it checks
-    /// The liveness probe of each server and Sentinel has an `initialDelaySeconds` of at least 5, or a startupProbe holds
-    /// it back.
+    /// The liveness probe of each server and Sentinel must have an `initialDelaySeconds` of at least 5, unless a
+    /// startupProbe delays it. The finding is low if the probe's last try comes after that time anyway, as it does with
+    /// the default of three tries in 20 s.
     ///
     /// ## Why it matters
-    /// A server reads its data set before it answers. A liveness probe that starts at once counts that as failing. Low if
-    /// its last try comes after the minimum anyway, as with the defaults of three tries in 20 s.
+    /// A server reads its data set before it answers. A liveness probe that starts at once counts that time as a
+    /// failure.
     ///
     /// ## Fails
     /// ```yaml

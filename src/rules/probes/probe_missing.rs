@@ -18,9 +18,9 @@ rule! {
     /// A server has no readiness probe
     ///
     /// ## What it checks
-    /// Each server has a readinessProbe, and so has a Sentinel in a Pod without a server. A liveness probe is not asked
-    /// for: Redis exits when it fails. The finding is info if a known chart has no value for probes. Operators add their
-    /// own probes, so their workloads are not checked.
+    /// Each server must have a readinessProbe, and so must a Sentinel in a Pod without a server. The rule demands no
+    /// liveness probe, because Redis exits when it fails. The finding is info if a known chart has no value for probes.
+    /// Operators add their own probes, so their workloads are not checked.
     ///
     /// ## Why it matters
     /// Without one, a Pod is ready as soon as its process starts. Its Service sends clients to a server that does not

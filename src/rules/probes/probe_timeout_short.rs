@@ -38,18 +38,21 @@ rule! {
     /// A probe times out before a busy Redis can answer
     ///
     /// ## What it checks
-    /// The effective timeout of each probe of a server or Sentinel: the smaller of `timeoutSeconds` (1 where unset) and the
-    /// limit that the probe's own command carries, as Bitnami's `ping_readiness_local.sh 1` and `timeout 1 redis-cli ping` do,
-    /// also in a script for a shell. For a probe that Istio or Kuma has rewritten, the limit that the mesh keeps counts too.
-    /// A script that is mounted from a ConfigMap is read under any name: the duration that it gives to `timeout` counts,
-    /// whether that is an argument or a number.
+    /// Each probe of a server or Sentinel must allow at least 5 seconds for an answer. The shortest of these timeouts
+    /// counts:
+    ///
+    /// - `timeoutSeconds`, which is 1 by default;
+    /// - a timeout in the probe's own command, as in `timeout 1 redis-cli ping` or Bitnami's
+    ///   `ping_readiness_local.sh 1`;
+    /// - the duration that a script gives to `timeout`, also if the script is mounted from a ConfigMap;
+    /// - the timeout that Istio or Kuma keeps for a probe that it has rewritten.
+    ///
+    /// The finding is low for a startup probe, which is tried many times, and for a readiness probe of 3 s or more. It
+    /// is info for a `tcpSocket` probe, which the kernel answers however busy Redis is.
     ///
     /// ## Why it matters
     /// Redis answers one command at a time. While it forks for a save, or runs one slow command, a probe of one second
-    /// fails; the liveness probe then kills a healthy server in the middle of its save.
-    ///
-    /// Low for a startup probe, which is tried again and again, and for a readiness probe of 3 s or more. Info for a `tcpSocket`
-    /// probe, which the kernel answers however busy Redis is.
+    /// fails. The liveness probe then kills a healthy server in the middle of its save.
     ///
     /// ## Fails
     /// ```yaml
@@ -71,11 +74,12 @@ rule! {
     /// `minimum`: the shortest effective timeout allowed, in seconds (default 5).
     ///
     /// ## Fix safety
-    /// Safe: a longer timeout never fails a probe that passed. Where the command has its own limit, both are raised, the
-    /// outer one second above the inner. An unknown script keeps its own limit, and the fix says so.
-    /// A probe that a mesh has rewritten (Istio, Kuma, Open Service Mesh, Consul) is not patched: the sidecar keeps the timeout
-    /// that it was injected with.
-    /// A number in a mounted script is for you to raise.
+    /// Safe: a longer timeout never fails a probe that passed. If the command has its own timeout, the fix raises both,
+    /// and sets `timeoutSeconds` one second higher. You must raise a timeout inside a mounted or unknown script
+    /// yourself.
+    ///
+    /// A probe that a mesh has rewritten (Istio, Kuma, Open Service Mesh, Consul) is not patched, because the sidecar
+    /// keeps the timeout that it was injected with.
     ///
     /// ## Sources
     /// jfrog/charts#1655: thousands of restarts from probes of 1 s.

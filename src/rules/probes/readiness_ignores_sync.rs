@@ -22,12 +22,15 @@ rule! {
     /// A replica is ready before it has the master's data
     ///
     /// ## What it checks
-    /// The readiness probe of a server that is or may become a replica does more than connect or ping. Any other question,
-    /// such as `INFO replication` or `ROLE`, passes. So does a test for PONG under `replica-serve-stale-data no` (from Redis
-    /// 7.0 on), and a `minReadySeconds` of 30 or more that covers a full sync at 100 MB/s.
+    /// The rule reports a server that is or may become a replica, and whose readiness probe only connects or pings.
+    /// These pass:
     ///
-    /// Redis Cluster, operators' workloads, `OnDelete` and scripts that can't be read are not checked. If the probe is that of
-    /// a known chart, the finding is info.
+    /// - a probe that sends any other command, such as `INFO replication` or `ROLE`;
+    /// - a probe that demands PONG from a server with `replica-serve-stale-data no`, in Redis 7.0 and later;
+    /// - a `minReadySeconds` of 30 or more that covers a full sync at 100 MB/s.
+    ///
+    /// The rule skips Redis Cluster, operators' workloads, the update strategy `OnDelete`, and scripts that it can't
+    /// read. The finding is info if the probe comes from a known chart.
     ///
     /// ## Why it matters
     /// A restarted replica answers PONG while it is still empty or behind. Clients read from it, and a rollout goes on to
@@ -53,7 +56,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: such a probe also takes all replicas out of their Service while the master is away.
+    /// Manual fix: a probe that waits for the sync also takes all replicas out of their Service while the master is
+    /// down.
     ///
     /// ## Sources
     /// Redis, "Replication". Tried on Redis 7.0 and 8.8 and on Valkey 9.1: under `replica-serve-stale-data no`, PING gets

@@ -19,9 +19,11 @@ rule! {
     /// The grace period ends before the server has stopped
     ///
     /// ## What it checks
-    /// `terminationGracePeriodSeconds` (30 where unset) holds the longest `sleep` of a server's preStop hook, and then its
-    /// final snapshot: maxmemory at 100 MB/s, and slower in proportion under a CPU limit below one core. Only a server with save
-    /// points writes one; an append-only file alone makes no final save, and neither does `shutdown-on-sigterm nosave`.
+    /// `terminationGracePeriodSeconds` (30 by default) must cover the longest `sleep` of the server's preStop hook,
+    /// plus its final snapshot. Plimsoll assumes that the server writes its maxmemory at 100 MB/s, or proportionally
+    /// slower under a CPU limit below one core.
+    ///
+    /// Only a server with save points writes a final snapshot, and `shutdown-on-sigterm nosave` turns it off.
     ///
     /// ## Why it matters
     /// At the end of the grace period the kubelet kills the container. A snapshot that is cut off is discarded, so every
@@ -42,8 +44,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// A longer period can slow down drains. The fix names twice the estimated time of the save.
+    /// No automatic fix, but `fix --suggested` can write the advice. The advice allows twice the estimated time of the
+    /// save. A longer period can slow down drains.
     ///
     /// ## Sources
     /// Redis, "SHUTDOWN" and "Signal handling"; tried on Redis 7.0 and 8.8 and on Valkey 9.1. Kubernetes, "Termination of Pods".

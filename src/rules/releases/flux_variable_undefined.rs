@@ -16,8 +16,9 @@ rule! {
     /// Flux has no value for a variable
     ///
     /// ## What it checks
-    /// A Flux Kustomization substitutes variables, all its sources are among the files, and none of them defines a `${NAME}` in the
-    /// workload, its ConfigMaps or its Helm values. Check the whole repository if a parent Kustomization adds sources.
+    /// The rule reports a `${NAME}` that a Flux Kustomization substitutes but does not define. It looks in the
+    /// workload, its ConfigMaps and its Helm values, and only if all of the Kustomization's sources of variables are
+    /// among the files. If a parent Kustomization adds sources, check the whole repository.
     ///
     /// ## Why it matters
     /// Flux also replaces the variables that are meant for the container's shell. `--requirepass "${PASSWORD}"` becomes

@@ -19,9 +19,12 @@ rule! {
     /// A Helm value has no effect
     ///
     /// ## What it checks
-    /// A release of a known chart sets persistence, a password, resources, directives or replicas under a key of another chart,
-    /// version or dependency, and the rendered server lacks what the value asks for. A value that also stands under the right key
-    /// is no finding. The finding is high if the server lacks its claim, its password or its memory, and for the wrong dependency.
+    /// The rule reports a value that a known chart does not read, because its key belongs to another chart, version or
+    /// dependency. It covers persistence, passwords, resources, directives and replicas. There is no finding if the
+    /// rendered server has the setting anyway, or if the value also stands under the right key.
+    ///
+    /// The finding is high if the server lacks its claim, its password or its memory, or if the value is under the
+    /// wrong dependency.
     ///
     /// ## Why it matters
     /// Helm accepts any key. After a move to another chart, a queue that asks for a claim runs on an emptyDir, or the chart makes
@@ -56,7 +59,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual. A value that begins to count restarts the server, and the claims of a StatefulSet can't be changed in place.
+    /// Manual. Once the value takes effect, the server restarts. The claims of a StatefulSet can't be changed in place.
     ///
     /// ## Sources
     /// The templates of the charts that Plimsoll knows.

@@ -27,13 +27,17 @@ rule! {
     /// The governing Service of a StatefulSet has a cluster IP
     ///
     /// ## What it checks
-    /// The Service that `spec.serviceName` names is headless (`clusterIP: None`), and its ports equal their targets.
+    /// The Service that `spec.serviceName` names must be headless (`clusterIP: None`), and each `port` must equal its
+    /// `targetPort`.
+    ///
+    /// The finding is low if nothing uses the Pods' names, as with a standalone server or replicas that follow a
+    /// Service. It is info if such a workload has only one Pod. In `check` and audits, it is also low for Sentinels
+    /// that announce no name and that no client calls by a Pod's name.
     ///
     /// ## Why it matters
-    /// Only a headless Service is guaranteed to give each Pod a name of its own. CoreDNS answers such names under a cluster IP
-    /// too, but other DNS servers need not: then a replica does not find its master, nor a Sentinel its peers. Low where no Pod
-    /// name is used: for a standalone server, and for replicas that follow the name of a Service; info if there is only one Pod.
-    /// `check` and audits, which see the clients, also grade Sentinels low that announce no name and that nobody calls by one.
+    /// Only a headless Service is guaranteed to give each Pod a name of its own. CoreDNS answers such names under a
+    /// cluster IP too, but other DNS servers need not. A replica then does not find its master, nor a Sentinel its
+    /// peers.
     ///
     /// ## Fails
     /// ```yaml
@@ -77,18 +81,28 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe while the Service itself is created, where a StatefulSet names it or it carries the annotation
-    /// `plimsoll.dev/headless: "true"`, no port is mapped (a headless Service ignores `targetPort`), nobody wrote a `clusterIP`
-    /// into it, and nobody outside of the cluster uses it (type `LoadBalancer` or `NodePort`, `externalIPs`). Later a cluster IP
-    /// can't be changed: the message gives the commands. A single standalone Pod can keep its Service.
+    /// Safe only while the Service is being created, because a cluster IP can't be changed later. For an existing
+    /// Service, the message gives the commands that replace it. A single standalone Pod can keep its Service.
     ///
-    /// Helm and `kubectl apply -f` send a Service before its StatefulSet. Admission then makes it headless if its name ends
-    /// in `-headless` or `-hl`, it selects the Pods of a Redis, Valkey or KeyDB release, and it has port 6379, 26379 or
-    /// 16379. From ruleset 0.7 it does so for any Service with port 16379, the Redis Cluster bus, that can be headless.
-    /// A `targetPort` that is a name is assumed to lead to the same number. The same manifest can be applied again.
+    /// The webhook makes a new Service headless if a StatefulSet already names it, or if it has the annotation
+    /// `plimsoll.dev/headless: "true"`. It never changes a Service that:
     ///
-    /// Any other such Service may be one for clients. Admission leaves it as it is, and warns if it has the word `headless`
-    /// in its name or labels, a name that ends in `-hl`, or port 16379.
+    /// - has a `clusterIP` written into it;
+    /// - maps a port to another number, since a headless Service ignores `targetPort`;
+    /// - is reached from outside the cluster (type `LoadBalancer` or `NodePort`, or `externalIPs`).
+    ///
+    /// **Most Services arrive before their StatefulSet**, because Helm and `kubectl apply -f` usually send them first.
+    /// Without the annotation, the webhook then makes a Service headless in only two cases:
+    ///
+    /// - It has port 16379, the Redis Cluster bus, and a selector that is not for a single Pod.
+    /// - Its name ends in `-headless` or `-hl`, it selects the Pods of a Redis, Valkey or KeyDB release, and it has
+    ///   port 6379 or 26379.
+    ///
+    /// A `targetPort` that is a name is assumed to lead to the same number. You can apply the same manifest again
+    /// afterwards.
+    ///
+    /// Any other Service may be meant for clients, so the webhook leaves it as it is. It warns if the Service has the
+    /// word `headless` in its name or labels, a name that ends in `-hl`, or port 16379.
     ///
     /// ## Sources
     /// Kubernetes, "Headless Services".
