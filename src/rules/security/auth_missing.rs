@@ -19,10 +19,14 @@ rule! {
     /// A server requires no password
     ///
     /// ## What it checks
-    /// Each server has `requirepass`, a user `default` that is off or has a password, or only a TLS port that demands client
-    /// certificates. Bitnami's `REDIS_PASSWORD` counts in Bitnami's images; Docker Hub's `redis` and `valkey` ignore it. An
-    /// `aclfile` without the user `default` cancels `requirepass`. Sentinels, and servers that only their own Pod can reach,
-    /// pass.
+    /// Each server must have one of these:
+    ///
+    /// - `requirepass`. An `aclfile` without the user `default` cancels it.
+    /// - A user `default` that is off or has a password.
+    /// - No plain port, and a TLS port that demands client certificates.
+    ///
+    /// `REDIS_PASSWORD` counts in Bitnami's images, but Docker Hub's `redis` and `valkey` ignore it. Sentinels pass,
+    /// and so do servers that only their own Pod can reach.
     ///
     /// ## Why it matters
     /// Whoever reaches the port can read, change and delete all data, or point the server at another master. Docker's
@@ -53,8 +57,9 @@ rule! {
     /// - Replicated servers also need `--masterauth $(REDIS_PASSWORD) --masteruser default`. With the user's name, a new replica can
     ///   log in to a master that has no password yet.
     ///
-    /// **A running set with Sentinels needs a planned stop**, and gets no lines. During a rollout its old and new Pods can't log in to
-    /// each other, which stalls the rollout or leaves no master. The keys survive the stop only on claims.
+    /// **A running set with Sentinels needs a planned stop**, so `fix` prints no lines for it. During a rollout its old
+    /// and new Pods can't log in to each other, which stalls the rollout or leaves no master. The keys survive the stop
+    /// only if they are saved on claims.
     ///
     /// 1. Give the servers `requirepass` and `masterauth` in your files, and the Sentinels `sentinel auth-pass MASTER_NAME PASSWORD`. A
     ///    script that asks a server needs `REDISCLI_AUTH`. For a known chart, the finding names the values. Don't deploy yet.

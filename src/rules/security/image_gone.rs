@@ -18,9 +18,9 @@ rule! {
     /// The registry no longer serves the image
     ///
     /// ## What it checks
-    /// No container of the Pod takes a versioned tag from `docker.io/bitnami`. From 28 August 2025 on Bitnami moved those to
-    /// `bitnamilegacy`; `latest` and digests pass. From ruleset 0.3 on, every image of `public.ecr.aws/bitnami` counts too: that
-    /// folder was closed on 10 June 2026. Other registries and `imagePullPolicy: Never` pass.
+    /// The rule reports a container whose image has a versioned tag from `docker.io/bitnami`. Bitnami began to move
+    /// those tags to `bitnamilegacy` on 28 August 2025. `latest` and digests pass. It also reports every image from
+    /// `public.ecr.aws/bitnami`, which was closed on 10 June 2026. Other registries and `imagePullPolicy: Never` pass.
     ///
     /// ## Why it matters
     /// The Pod runs as long as its node has the image. On the next node it stays in `ImagePullBackOff`, typically during an

@@ -17,32 +17,29 @@ rule! {
     /// The release has a known flaw that allows remote code execution
     ///
     /// ## What it checks
-    /// The release of each server against this table, within its release line. A line without a fix fails under any of its
-    /// tags (`redis:7.0`, `redis:5`), and so does every server from `bitnamilegacy`, which is older than all these fixes.
-    /// The table ends with the release notes of August 2026 for Redis, and of December for Valkey, so it replaces no image scanner.
+    /// The rule compares each server's version with the fixes for its release line in this table. A line without a fix
+    /// fails under any of its tags (`redis:7.0`, `redis:5`). So does every server from `bitnamilegacy`, whose images
+    /// are older than all these fixes. The table ends with the release notes of August 2026 for Redis, and of December
+    /// for Valkey, so it does not replace an image scanner.
     ///
-    /// | flaw | ruleset | fixed in Redis | fixed in Valkey |
-    /// |---|---|---|---|
-    /// | CVE-2025-49844 (October 2025) | 0.2 | 6.2.20, 7.2.11, 7.4.6, 8.0.4, 8.2.2 | 7.2.11, 8.0.6, 8.1.4 |
-    /// | CVE-2026-25243 (May 2026) | 0.2 | 6.2.22, 7.2.14, 7.4.9, 8.2.6, 8.4.3, 8.6.3 | 7.2.13, 8.0.8, 8.1.7, 9.0.4 |
-    /// | a flaw in RESTORE (July 2026) | 0.3 | 6.2.23, 7.2.15, 7.4.10, 8.2.8, 8.4.5, 8.6.5, 8.8.1 | |
-    /// | CVE-2026-63639 (July 2026) | 0.3 | | 7.2.14, 8.0.10, 8.1.9, 9.0.5, 9.1.1 |
-    /// | flaws in RDB loading or TLS (August 2026) | 0.3 | 6.2.24, 7.2.16, 7.4.11, 8.2.9, 8.4.6, 8.6.6, 8.8.2, 8.10.1 | |
-    /// | CVE-2026-136155 (script debugger of 9.1) | 0.4 | | 9.1.2 |
-    /// | CVE-2026-136156 (Cluster only) | 0.4 | | 7.2.15, 8.0.12, 8.1.11, 9.0.7, 9.1.3 |
+    /// | flaw | fixed in Redis | fixed in Valkey |
+    /// |---|---|---|
+    /// | CVE-2025-49844 (October 2025) | 6.2.20, 7.2.11, 7.4.6, 8.0.4, 8.2.2 | 7.2.11, 8.0.6, 8.1.4 |
+    /// | CVE-2026-25243 (May 2026) | 6.2.22, 7.2.14, 7.4.9, 8.2.6, 8.4.3, 8.6.3 | 7.2.13, 8.0.8, 8.1.7, 9.0.4 |
+    /// | a flaw in RESTORE (July 2026) | 6.2.23, 7.2.15, 7.4.10, 8.2.8, 8.4.5, 8.6.5, 8.8.1 | |
+    /// | CVE-2026-63639 (July 2026) | | 7.2.14, 8.0.10, 8.1.9, 9.0.5, 9.1.1 |
+    /// | flaws in RDB loading or TLS (August 2026) | 6.2.24, 7.2.16, 7.4.11, 8.2.9, 8.4.6, 8.6.6, 8.8.2, 8.10.1 | |
+    /// | CVE-2026-136155 (script debugger of 9.1) | | 9.1.2 |
+    /// | CVE-2026-136156 (Cluster only) | | 7.2.15, 8.0.12, 8.1.11, 9.0.7, 9.1.3 |
     ///
-    /// Valkey 8.1.13, 9.0.9, 9.1.5 and 9.2.2 fix further memory flaws, such as CVE-2026-125941. Those are not known to let a
-    /// client run code, so they cause no finding, but the advice names these releases.
+    /// Valkey 8.1.13, 9.0.9, 9.1.5 and 9.2.2 fix further memory flaws, such as CVE-2026-125941. Those are not known to
+    /// let a client run code, so they cause no finding, but the advice names these releases.
     ///
-    /// Until you name ruleset 0.3, its flaws, the tags of a whole line, release candidates and `bitnamilegacy` warn at most
-    /// and fail no run. The same holds for the flaws of ruleset 0.4.
+    /// An image of `bitnami` is judged by the version in its tag. Digests, tags that still move and images of other
+    /// vendors pass, since their contents are unknown.
     ///
-    /// From ruleset 0.7, an image of `bitnami` is judged by the version in its tag. So the move to the same build in
-    /// `bitnamilegacy` brings no new finding.
-    ///
-    /// Digests, tags that still move and images of other vendors pass, since their contents are unknown. The flaws take a
-    /// client that can connect, so the finding is info where there is a password and NetworkPolicies name who may.
-    /// Admission reads no NetworkPolicies.
+    /// An attacker must be able to connect. So the finding is info if the server has a password and NetworkPolicies
+    /// limit its clients. The webhook does not read NetworkPolicies for this rule.
     ///
     /// ## Why it matters
     /// Any client can take over the server's container, with its data, its passwords and its place in the network.
@@ -61,7 +58,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix. A patch release reads and writes the same files; from a newer line there may be no way back.
+    /// Manual fix. A patch release reads and writes the same files. After a move to a newer release line, you may not
+    /// be able to go back.
     ///
     /// ## Sources
     /// The release notes of Redis, and those of Valkey as others quote them. `src/redis/dated_facts.toml` names the
@@ -294,7 +292,7 @@ mod tests {
     #[test]
     fn the_rule_page_lists_every_known_flaw() {
         for flaw in &DATED_FACTS.flaws {
-            let mut row = format!("| {} | {} |", flaw.name, flaw.since.as_deref().unwrap_or("0.2"));
+            let mut row = format!("| {} |", flaw.name);
             for product in [Product::Redis, Product::Valkey] {
                 let fixes = flaw.fixes.versions_for(product).iter();
                 let fixes: Vec<String> =

@@ -14,13 +14,13 @@ rule! {
     /// The image's tag names no single release
     ///
     /// ## What it checks
-    /// The image of each server and Sentinel has a digest, or a tag with three version numbers, a commit hash or a build
-    /// number. `latest`, no tag, `alpine` and `7.4` all move. The tags of a release line that has ended (`7.0`) and those of
-    /// `bitnamilegacy` no longer do.
+    /// The image of each server and Sentinel must have a digest, or a tag with three version numbers, a commit hash or
+    /// a build number. `latest`, `alpine`, `7.4` and a missing tag can all move to another release. The tags of a
+    /// release line that has ended (`7.0`) and those of `bitnamilegacy` no longer move, so they pass.
     ///
     /// ## Why it matters
-    /// A Pod that restarts on another node pulls another release than its peers run. A newer server writes files that an older
-    /// one refuses, so replication and the way back break without any change of yours.
+    /// A Pod that restarts on another node may pull a different release than its peers run. A newer server writes files
+    /// that an older one refuses, so replication and rollbacks can break without any change of yours.
     ///
     /// ## Fails
     /// ```yaml

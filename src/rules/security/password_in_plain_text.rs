@@ -21,9 +21,10 @@ rule! {
     /// A password is written in plain text
     ///
     /// ## What it checks
-    /// No password of Redis is written out in arguments, a variable's `value`, a probe, a start script or a ConfigMap that the
-    /// Pod reads. References to variables, placeholders and ACL hashes pass. The finding names the place, never the password.
-    /// If an init container or a script copies a file, that place is the line in its ConfigMap.
+    /// The rule reports a Redis password that is written out in arguments, a variable's `value`, a probe, a start
+    /// script or a ConfigMap that the Pod reads. References to variables, placeholders and ACL hashes pass. The finding
+    /// names the place, never the password. If an init container or a script copies the file, the finding points at the
+    /// line in its ConfigMap.
     ///
     /// ## Why it matters
     /// Everybody who may view the namespace can read workloads and ConfigMaps, and both end up in Git, logs and backups.

@@ -14,11 +14,11 @@ rule! {
     /// Turning the append-only file on by a restart loses the data set
     ///
     /// ## What it checks
-    /// An update does not set `appendonly yes` on a server that so far kept only snapshots on a lasting volume. A
-    /// replica of another workload passes: it gets its data back from the master.
+    /// The rule reports an update that sets `appendonly yes` on a server that has so far kept only snapshots on a
+    /// persistent volume. A replica of another workload passes, because it gets its data back from the master.
     ///
-    /// The safe way, `CONFIG SET appendonly yes` on the running server first, leaves no trace in the manifest. So this
-    /// rule never denies.
+    /// The safe way is to run `CONFIG SET appendonly yes` on the server first. The manifest can't show whether you did,
+    /// so this rule never denies.
     ///
     /// ## Why it matters
     /// With `appendonly yes` the server loads only the append-only file. If there is none it starts empty, and its next

@@ -19,8 +19,8 @@ rule! {
     /// The append-only file is never rewritten
     ///
     /// ## What it checks
-    /// A server with `appendonly yes` on a claim does not set `auto-aof-rewrite-percentage` to 0, unless a script of
-    /// its Pod, or a CronJob of the namespace, runs `BGREWRITEAOF`.
+    /// The rule reports `auto-aof-rewrite-percentage 0` on a server that keeps an append-only file on a claim. The
+    /// server passes if a script in its Pod, or a CronJob in the namespace, runs `BGREWRITEAOF`.
     ///
     /// ## Why it matters
     /// The file records every write, however small the data set stays. It fills the claim, and the server then refuses

@@ -17,9 +17,10 @@ rule! {
     /// Nothing copies the data away
     ///
     /// ## What it checks
-    /// A server that keeps its data on a claim has a backup: a sidecar or a CronJob that copies data, a VolumeSnapshot
-    /// of its claim, or a Velero Schedule for its namespace. The CronJob names one of its Services or mounts its claim;
-    /// for a Cluster it has to visit every shard. Replicas of another workload need none.
+    /// A server that keeps its data on a claim must have a backup. That can be a sidecar or a CronJob that copies data,
+    /// a VolumeSnapshot of the claim, or a Velero Schedule for the namespace. A CronJob counts if it names one of the
+    /// server's Services or mounts its claim. For a Cluster, it must visit every shard. Replicas of another workload
+    /// need no backup.
     ///
     /// ## Why it matters
     /// A claim survives a restart, but not FLUSHALL, a faulty release or a deleted namespace. Replicas copy such a

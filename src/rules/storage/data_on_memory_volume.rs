@@ -16,8 +16,8 @@ rule! {
     /// The data files are in memory and count against the limit
     ///
     /// ## What it checks
-    /// The data directory of a server with save points, also those that it has by default, or an append-only file is
-    /// not on an emptyDir with `medium: Memory`.
+    /// The rule reports a server that writes snapshots or an append-only file to an emptyDir with `medium: Memory`.
+    /// Redis's default save points count too.
     ///
     /// ## Why it matters
     /// Files on such a volume are charged to the container's memory limit and can't be evicted. During a save the old

@@ -15,8 +15,9 @@ rule! {
     /// The data directory is outside every mounted volume
     ///
     /// ## What it checks
-    /// A server with RDB or AOF that mounts a claim writes into a mounted volume: its `dir`, else the directory in which its
-    /// image starts it, is in one. A directory that can't be determined is skipped.
+    /// If a server mounts a claim and writes snapshots or an append-only file, its data directory must be inside a
+    /// mounted volume. The data directory is `dir`, or else the image's working directory. The rule skips a directory
+    /// that it can't determine.
     ///
     /// ## Why it matters
     /// The claim is there and stays empty. The data set is in the container's own file system and is gone when the
@@ -62,9 +63,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// The mount or the `dir` may be the wrong one, and what a running server holds has to be saved
-    /// first.
+    /// No automatic fix, but `fix --suggested` can write the advice. Decide whether the mount or `dir` is wrong, and
+    /// save the data of a running server first.
     ///
     /// ## Sources
     /// The Dockerfiles of Docker Hub's `redis` and `valkey` (`WORKDIR /data`); redis.conf, `dir`.

@@ -12,18 +12,16 @@ rule! {
     /// A master without persistence empties its replicas when it restarts
     ///
     /// ## What it checks
-    /// A master with replicas writes snapshots or an append-only file. So does a replica that Sentinels may promote;
-    /// one that nothing promotes passes.
+    /// A master with replicas must write snapshots or an append-only file, and so must a replica that Sentinels may
+    /// promote. `check` and audits also count replicas in other workloads of the namespace, but the webhook does not.
     ///
-    /// Replicas in other workloads of the namespace count, except at admission. `storage-ephemeral` reports files that
-    /// are written but lost.
+    /// The finding is low for a cache, which fills again: a server with an `allkeys` eviction policy, or Argo CD's
+    /// Redis. If the files are written but lost with the Pod, `storage-ephemeral` applies instead.
     ///
     /// ## Why it matters
     /// Kubernetes restarts a crashed or OOM-killed container within seconds. The master comes back empty, and its
-    /// replicas drop their data to copy it. Sentinel does not prevent that: the master is back before it counts as
-    /// down.
-    ///
-    /// Low for a cache, which fills again: a server with an `allkeys` eviction policy, or Argo CD's.
+    /// replicas drop their data to copy it. Sentinel does not prevent that, because the master is back before it counts
+    /// as down.
     ///
     /// ## Fails
     /// ```yaml
@@ -54,9 +52,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// Persistence takes a claim, and memory for the fork. A cache that may be emptied belongs
-    /// under the profile `cache`.
+    /// No automatic fix, but `fix --suggested` can write the advice. Persistence needs a claim, and memory for the
+    /// fork. If the server may lose its data, [declare it a cache](../purposes.md#declaring-a-purpose).
     ///
     /// ## Sources
     /// Redis, "Redis replication", safety of replication when master has persistence turned off. Tried on Redis 7.0,

@@ -18,8 +18,8 @@ rule! {
     /// from the master. For a master with replicas `empty-master-wipes-replicas` applies instead.
     ///
     /// ## Why it matters
-    /// Every restart, rollout and drain loses all keys. That is right for a cache, which belongs under the profile
-    /// `cache`, but not for queues, sessions or counters.
+    /// Every restart, rollout and drain loses all keys. That is acceptable for a cache, but not for queues, sessions or
+    /// counters.
     ///
     /// ## Fails
     /// ```yaml
@@ -40,8 +40,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// Persistence takes a claim, and memory for the fork.
+    /// No automatic fix, but `fix --suggested` can write the advice. Persistence needs a claim, and memory for the
+    /// fork. If the server may lose its data, [declare it a cache](../purposes.md#declaring-a-purpose).
     ///
     /// ## Sources
     /// Redis, "Redis persistence".

@@ -13,11 +13,14 @@ rule! {
     /// A queue loses its jobs at a restart
     ///
     /// ## What it checks
-    /// A server whose purpose is `queue` has an append-only file on a volume that outlives the Pod. High if a new Pod starts
-    /// empty, and medium if there are only snapshots or its configuration is unknown. For an inferred purpose it is low, or
-    /// info with snapshots, and never denied. Replicas that nothing promotes are not checked.
+    /// A server whose purpose is `queue` must keep an append-only file on a volume that outlives the Pod. The finding
+    /// is high if a new Pod starts empty. It is medium if the server has only snapshots, or if its configuration is
+    /// unknown. Replicas that nothing promotes are not checked.
     ///
-    /// The metadata of JuiceFS is checked too, since nothing can rebuild it. That is medium if a new Pod starts empty, and never denied.
+    /// If the purpose is only inferred, the finding is low, or info with snapshots, and is never denied.
+    ///
+    /// A server that holds the metadata of JuiceFS is checked too, since nothing can rebuild that data. The finding is
+    /// medium if a new Pod starts empty, and is never denied.
     ///
     /// ## Why it matters
     /// A producer forgets a job once the server has accepted it. Each rollout, drain or crash then loses the waiting and the

@@ -20,15 +20,20 @@ rule! {
     /// The server can't write to its data directory
     ///
     /// ## What it checks
-    /// A server with save points, also those that redis-server has by default, or an append-only file can write to its data
-    /// directory. So can a replica, which keeps a full sync in a temporary file unless `repl-diskless-load` is on.
-    /// High where the directory is on a read-only mount. Medium where that depends on the cluster:
-    /// - it is in the container's own file system while `readOnlyRootFilesystem` is set: some runtimes mount a volume of their own
-    ///   where the image declares one;
-    /// - `runAsUser` names a user, it is on a claim, and neither an `fsGroup` nor another container hands the volume over: most
-    ///   drivers make volumes that belong to root;
-    /// - the same without `runAsUser` for the official image of Redis 8 or `latest`, where the directory is the root of the claim:
-    ///   its entrypoint becomes user 999, and takes over no folder that holds `lost+found`, as a new ext4 volume does.
+    /// A server with save points or an append-only file must be able to write to its data directory. Redis's default
+    /// save points count too. So must a replica, which keeps a full sync in a temporary file unless
+    /// `repl-diskless-load` is on.
+    ///
+    /// The finding is high if the directory is on a read-only mount. It is medium in these cases, where the result
+    /// depends on the cluster:
+    ///
+    /// - The directory is on no volume, and `readOnlyRootFilesystem` is set. This works only with runtimes that mount a
+    ///   volume of their own where the image declares one.
+    /// - The directory is on a claim and `runAsUser` is set, but neither an `fsGroup` nor another container gives that
+    ///   user the volume. Most drivers make volumes that belong to root.
+    /// - The directory is the root of such a claim, and the official image of Redis 8 or `latest` runs without
+    ///   `runAsUser`. Its entrypoint switches to user 999, but does not change the owner of a folder that holds
+    ///   `lost+found`, as a new ext4 volume does.
     ///
     /// ## Why it matters
     /// After the first snapshot that fails the server refuses every write (`MISCONF`); with an append-only file it does not
@@ -66,8 +71,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// To change the owner of a large volume takes long.
+    /// No automatic fix, but `fix --suggested` can write the advice. Changing the owner of a large volume can take a
+    /// long time.
     ///
     /// ## Sources
     /// redis.conf, `stop-writes-on-bgsave-error`; Kubernetes, "Configure a Security Context for a Pod or Container";

@@ -21,12 +21,13 @@ rule! {
     /// The server makes default snapshots that no volume keeps
     ///
     /// ## What it checks
-    /// A server that has only redis-server's default save points, and no append-only file, has its data directory on a volume
-    /// that outlives the Pod. Low on an emptyDir and for a new server without a volume; info where Plimsoll can't fix the latter.
-    /// A Pod that has a lasting volume elsewhere, or names an `.rdb` file, passes: it may copy its snapshot.
+    /// The rule reports a server that has only Redis's default save points, no append-only file, and no volume that
+    /// outlives the Pod. The finding is low on an emptyDir. Without any volume it is low if Plimsoll can fix it, and
+    /// info otherwise. A Pod that has a persistent volume elsewhere, or names an `.rdb` file, passes, because it may
+    /// copy its snapshot.
     ///
-    /// The rule is off until ruleset 0.3 or the rule is named. Under `production`, `storage-ephemeral` denies such a server
-    /// instead; from ruleset 0.7, a declared cache gets the fix there too.
+    /// Under `bounded`, `resilient` and `production`, the rule applies only to a declared cache. Other servers get
+    /// `storage-ephemeral` there.
     ///
     /// ## Why it matters
     /// A busy server forks for a snapshot every minute, and copies each page that is written meanwhile. That can kill a full
@@ -48,10 +49,13 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE where the directory is on no volume, since no restarted container could read the snapshot. The webhook
-    /// takes its `save ""` out again at the rollout that adds a volume; one that `fix` wrote is yours to remove. Manual on an
-    /// emptyDir, whose snapshot survives a restart of the container, and for a running or replicated server or an
-    /// operator's resource. Under ruleset 0.4 a queue, a store and a server with a written `noeviction` never get it.
+    /// Safe on CREATE if the data directory is on no volume, since no restarted container could read the snapshot. The
+    /// fix sets `save ""`. The webhook removes its `save ""` again at the rollout that adds a volume. If `fix` wrote
+    /// it, you must remove it yourself.
+    ///
+    /// The fix is manual for a running or replicated server, for an operator's resource, and on an emptyDir, where the
+    /// snapshot survives a restart of the container. Plimsoll never turns off the snapshots of a queue, a store, or a
+    /// server on which you set `noeviction`.
     ///
     /// ## Sources
     /// redis.conf, "save"; Redis documentation, "Redis administration".

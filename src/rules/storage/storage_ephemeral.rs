@@ -30,19 +30,22 @@ rule! {
     /// Persistent data is on storage that is deleted with its Pod
     ///
     /// ## What it checks
-    /// The data directory of a server with an append-only file or save points that somebody wrote is on a volume that
-    /// outlives the Pod: not on an emptyDir, a claim that is made for the Pod, or the container's own file system. Where a
-    /// claim is mounted beside the directory `dir-off-volume` applies instead; a directory that can't be determined is
-    /// skipped.
+    /// A server with an append-only file or save points must keep its data directory on a volume that outlives the Pod.
+    /// An emptyDir, a claim that is made for the Pod, and the container's own file system do not. The rule skips a
+    /// directory that it can't determine.
     ///
-    /// Low for a server that always starts as a replica of another workload, with no Sentinel beside it: it gets its data back
-    /// from the master, whose own storage is checked.
+    /// A declared cache does not get this finding, and a declared queue gets `queue-not-durable` instead. If the Pod
+    /// mounts a claim at another path, `dir-off-volume` applies.
     ///
-    /// Unless `evenByDefault` says that all data must last, it is also low for a cache (an `allkeys` eviction policy, or Argo
-    /// CD's), for a name or namespace with the word `dev` or `development`, and for a Bitnami release with its persistence
-    /// disabled. The emptyDir of any other chart is medium, since its values may have chosen it.
-    /// A declared cache does not get this finding, and a declared queue gets `queue-not-durable` instead. Before ruleset 0.7,
-    /// both get it where the policy denies it.
+    /// The finding is low for a server that always starts as a replica of another workload and has no Sentinel beside
+    /// it. It gets its data back from the master, whose own storage is checked.
+    ///
+    /// If `evenByDefault` is false, the finding is also low for:
+    ///
+    /// - a server with an `allkeys` eviction policy, and Argo CD's Redis;
+    /// - a name or namespace with the word `dev` or `development`;
+    /// - a Bitnami release whose persistence is disabled. The emptyDir of any other chart is medium, since its values
+    ///   may have chosen it.
     ///
     /// ## Why it matters
     /// The server saves its data set so that it survives a restart, and the first Pod that is evicted, moved or rolled
@@ -83,8 +86,9 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `evenByDefault`: whether save points that nobody wrote count as well, since redis-server saves unless it is told not
-    /// to (false; true in `production`). `save ""` and `appendonly no` say that nothing is to be kept.
+    /// `evenByDefault`: also report a server that has only Redis's default save points. It is true under `bounded`,
+    /// `resilient` and `production`, and false otherwise. A server with `save ""` and `appendonly no` passes either
+    /// way.
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice.

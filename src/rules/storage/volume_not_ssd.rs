@@ -31,9 +31,10 @@ rule! {
     /// The data files are on slow storage
     ///
     /// ## What it checks
-    /// The StorageClass of a persisting server's claim, or the default class, is not known to be magnetic (AWS `st1`,
-    /// `sc1`, `standard`; Google `pd-standard`; Azure `Standard_LRS`) or a network file system (NFS, EFS, Azure Files,
-    /// Filestore). Other classes pass, and so do files without the StorageClass.
+    /// The rule reports a server that saves its data to a claim whose StorageClass is known to be slow. These are
+    /// magnetic disks (AWS `st1`, `sc1`, `standard`; Google `pd-standard`; Azure `Standard_LRS`) and network file
+    /// systems (NFS, EFS, Azure Files, Filestore). If the claim names no class, the default class counts. Files that
+    /// lack the StorageClass pass.
     ///
     /// ## Why it matters
     /// On slow storage a snapshot keeps its fork alive for longer, which costs memory, and a slow fsync of the AOF

@@ -23,13 +23,18 @@ rule! {
     /// The volume is too small for the copies of the data set that a save needs
     ///
     /// ## What it checks
-    /// The claim that holds the data directory of a server with RDB or AOF has at least 2 x maxmemory. From ruleset 0.7
-    /// the factors of `plimsoll size` apply: 3 with an append-only file, and 4 with both. Where no maxmemory is set, the one
-    /// that the policy derives counts, and the claim needs at least 2 x the memory limit.
+    /// The claim that holds a server's data directory must have room for several copies of the data. The factors are
+    /// those of `plimsoll size`:
     ///
-    /// For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there
-    /// is none yet. A bound claim counts with its capacity if that is above its request. A claim that can't be determined
-    /// is skipped.
+    /// - 2 x maxmemory with snapshots;
+    /// - 3 x maxmemory with an append-only file;
+    /// - 4 x maxmemory with both.
+    ///
+    /// If the server has no maxmemory, Plimsoll uses the one that the policy would set, and demands at least 2 x the
+    /// memory limit.
+    ///
+    /// For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there is none yet. A claim whose
+    /// volume is larger than its request counts with that capacity. The rule skips a claim that it can't determine.
     ///
     /// ## Why it matters
     /// A snapshot is written beside the one that it replaces. An append-only file doubles before it is rewritten beside
@@ -76,9 +81,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// Storage costs money, a claim grows only where its class allows it and never shrinks, and a claim
-    /// template can't be changed after creation.
+    /// No automatic fix, but `fix --suggested` can write the advice. Storage costs money. A claim can grow only if its
+    /// class allows that, and can never shrink. A claim template can't be changed after creation.
     ///
     /// ## Sources
     /// Redis, "Redis persistence", log rewriting and how snapshots work; Kubernetes, "Expanding Persistent Volumes Claims".

@@ -16,13 +16,15 @@ rule! {
     /// Cluster nodes lose each other when their Pods are replaced
     ///
     /// ## What it checks
-    /// The `nodes.conf` of a Cluster node is on a volume that outlives the Pod, and something mends the addresses in
-    /// it:
-    /// - a script of the Pod that runs `CLUSTER MEET` or edits the file, as Bitnami's image does;
-    /// - an address that each Pod keeps (`cluster-announce-ip` of a Service for each Pod, or `hostNetwork`);
-    /// - or an operator. From ruleset 0.3 on, its `RedisCluster` still needs `storage.nodeConfVolume` to keep the file.
+    /// The `nodes.conf` of a Cluster node must be on a volume that outlives the Pod. One of these must also keep the
+    /// addresses in it valid:
     ///
-    /// Announcing the Pod's IP or its host name mends nothing: the cluster bus dials the addresses that it has stored.
+    /// - a script of the Pod that runs `CLUSTER MEET` or edits the file, as Bitnami's image does;
+    /// - a fixed address for each Pod: `hostNetwork`, or a Service for each Pod whose IP is the `cluster-announce-ip`;
+    /// - an operator. OpsTree's `RedisCluster` still needs `storage.nodeConfVolume` to keep the file.
+    ///
+    /// Announcing the Pod's IP or its host name does not help, because the cluster bus connects to the addresses that
+    /// it has stored.
     ///
     /// ## Why it matters
     /// Without `nodes.conf` a node starts with a new identity, outside the Cluster. With it, one node that has moved is

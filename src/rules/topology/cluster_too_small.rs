@@ -17,16 +17,16 @@ rule! {
     /// A Cluster has fewer than three masters
     ///
     /// ## What it checks
-    /// A Redis Cluster has at least three masters. Where the Pod's scripts or variables ask for replicas
-    /// (`--cluster-replicas`, `REDIS_CLUSTER_REPLICAS`), the nodes suffice for three masters with their replicas: six
-    /// for one replica each.
+    /// A Redis Cluster must have at least three masters. If the Pod's scripts or variables ask for replicas
+    /// (`--cluster-replicas`, `REDIS_CLUSTER_REPLICAS`), there must be enough nodes for those too. Three masters with
+    /// one replica each need six.
     ///
-    /// Shards in other workloads of the namespace count. Admission does not look these up, and leaves out a workload
+    /// Shards in other workloads of the namespace count. The webhook does not look these up, so it skips a workload
     /// whose name marks it as one part (`cart-shard1`, `cart-2`).
     ///
     /// ## Why it matters
-    /// A replica is promoted only if a majority of the masters agrees. Of one or two masters none is left over to form
-    /// one, so the first master that fails stops the Cluster. `redis-cli --cluster create` refuses fewer than three.
+    /// A replica is promoted only if a majority of the masters agrees. If one of only two masters fails, no majority is
+    /// left, and the Cluster stops. `redis-cli --cluster create` refuses fewer than three masters.
     ///
     /// ## Fails
     /// ```yaml

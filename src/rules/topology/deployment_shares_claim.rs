@@ -19,16 +19,17 @@ rule! {
     /// A Deployment's rollout puts two servers on one claim
     ///
     /// ## What it checks
-    /// A Deployment whose server keeps its data on a claim replaces its Pods by `Recreate`. Where nothing is written the
-    /// strategy is `RollingUpdate` with a surge of 25%, which makes one Pod at least. A claim that can't be determined is
-    /// skipped;
-    /// of several replicas on one claim `servers-share-claim` applies. From ruleset 0.6, a `hostPath` of a single server that saves
-    /// its data counts too.
+    /// A Deployment whose server keeps its data on a claim must use the strategy `Recreate`. The default,
+    /// `RollingUpdate`, starts the new Pod before it stops the old one. A `hostPath` counts like a claim if a single
+    /// server saves its data there.
+    ///
+    /// The finding is low with `maxSurge: 0`, where the old Pod is told to stop first but may still be writing. The
+    /// rule skips a claim that it can't determine. For several replicas on one claim, `servers-share-claim` applies.
     ///
     /// ## Why it matters
-    /// The new Pod starts while the old one has the claim. On another node it waits for a volume that is never let go, and
-    /// the rollout hangs. On the same node, and wherever a claim is for many nodes, both servers write the same files: the new
-    /// one starts from an older snapshot, and what was written last is lost. Low with `maxSurge: 0`: the old Pod is told to end first, and may still be writing.
+    /// The new Pod starts while the old one has the claim. On another node, it waits for a volume that is never
+    /// released, and the rollout hangs. On the same node, or with a claim that many nodes can mount, both servers write
+    /// the same files. The new server then starts from an older snapshot, and the latest writes are lost.
     ///
     /// ## Fails
     /// ```yaml
@@ -73,8 +74,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// `Recreate` means a moment without a server at each rollout, a StatefulSet another kind of object.
+    /// No automatic fix, but `fix --suggested` can write the advice. With `Recreate`, each rollout has a moment without
+    /// a server. The alternative is to replace the Deployment with a StatefulSet.
     ///
     /// ## Sources
     /// Kubernetes, "Deployments", strategy; "Persistent Volumes", access modes.

@@ -19,12 +19,12 @@ rule! {
     /// The master demands more replicas than it can have
     ///
     /// ## What it checks
-    /// `min-replicas-to-write` (or `min-slaves-to-write`) is below the number of replicas, in this workload and in
-    /// others of the namespace that follow it. High above that number, medium when equal. `min-replicas-max-lag 0`
-    /// turns the setting off, and passes.
+    /// `min-replicas-to-write` (or `min-slaves-to-write`) must be below the number of the master's replicas, including
+    /// those in other workloads of the namespace. The finding is high above that number, and medium if the two are
+    /// equal. `min-replicas-max-lag 0` turns the setting off, and passes.
     ///
-    /// Admission does not look up other workloads: it checks only one that holds both the master and replicas, and
-    /// never denies.
+    /// The webhook does not look up other workloads. It checks only a workload that holds both the master and its
+    /// replicas, and never denies.
     ///
     /// ## Why it matters
     /// With too few replicas the master answers every write with `NOREPLICAS`. With exactly as many, it does so during

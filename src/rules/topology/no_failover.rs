@@ -14,11 +14,11 @@ rule! {
     /// Nothing takes over when the master fails
     ///
     /// ## What it checks
-    /// Sentinels watch the master, or it belongs to a Cluster with replicas. The finding is on the master's workload,
-    /// not on those of its replicas.
+    /// A master must be watched by Sentinels, or belong to a Cluster with replicas. The finding is on the master's
+    /// workload, not on those of its replicas.
     ///
-    /// Admission does not look up Sentinels in other workloads, so it reports only a standalone server whose name does
-    /// not mark it as one part (`cart-master`).
+    /// The webhook does not look up Sentinels in other workloads. So it reports only a standalone server, and skips one
+    /// whose name marks it as part of a set (`cart-master`).
     ///
     /// ## Why it matters
     /// Until Kubernetes has started the Pod again and the server has loaded its data, no write succeeds. After the loss

@@ -17,11 +17,11 @@ rule! {
     /// The master does not hand over before it stops
     ///
     /// ## What it checks
-    /// A Pod whose master Sentinels watch has a preStop hook that starts a failover, in any of its containers. Its
-    /// grace period is at least 5 seconds, and as long as the hook's longest `sleep`.
+    /// If Sentinels watch a server, one of the containers in its Pod must have a preStop hook that starts a failover.
+    /// The grace period must be at least 5 seconds, and at least as long as the hook's longest `sleep`.
     ///
-    /// A hook that can't be read passes, and so do the workloads of an operator. `termination-grace-short` reports a
-    /// `sleep` in the server's own hook that is too long. The finding is info if a known chart has no value for a hook.
+    /// A hook that can't be read passes, and so do the workloads of an operator. If a `sleep` in the server's own hook
+    /// is too long, `termination-grace-short` reports it. The finding is info if a known chart has no value for a hook.
     ///
     /// ## Why it matters
     /// Without a handover every rollout and every drain is a failure of the master: writes fail for
@@ -83,9 +83,13 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: `fix --suggested --details` prints the hook for your ports and names. It must pause the writes first, which needs Redis 6.2.
-    /// A stopping Pod leaves DNS unless its Service has `publishNotReadyAddresses`. The Sentinels then can't demote it, and the writes
-    /// that it still takes are lost. The server's start script must ask the Sentinels who the master is.
+    /// Manual fix: `fix --suggested --details` prints the hook for your ports and names. The handover has three
+    /// requirements:
+    ///
+    /// - The hook must pause writes first, which needs Redis 6.2.
+    /// - The Service must have `publishNotReadyAddresses`. Otherwise a stopping Pod leaves DNS, the Sentinels can't
+    ///   demote it, and the writes that it still accepts are lost.
+    /// - The server's start script must ask the Sentinels who the master is.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel", `SENTINEL FAILOVER`; Kubernetes, "Container Lifecycle Hooks".

@@ -23,8 +23,9 @@ rule! {
     /// peers may run in other workloads.
     ///
     /// ## Why it matters
-    /// Under `OrderedReady`, the default, each Pod is created when the one before it is ready. A node that is alone says
-    /// `cluster_state:fail`, so the set stays at one Pod: at its first start, and whenever all Pods were gone.
+    /// Under `OrderedReady`, the default, each Pod is created when the one before it is ready. A node that is alone
+    /// reports `cluster_state:fail`, so the second Pod is never created. This happens at the first start, and whenever
+    /// all Pods have been deleted.
     ///
     /// ## Fails
     /// ```yaml

@@ -14,8 +14,8 @@ rule! {
     /// Pods that elect their master by script start in parallel
     ///
     /// ## What it checks
-    /// A StatefulSet with `podManagementPolicy: Parallel` has no start script that asks the Sentinels for the master
-    /// and becomes one where none answers, as Bitnami's Sentinel mode does.
+    /// The rule reports a StatefulSet with `podManagementPolicy: Parallel` whose start script asks the Sentinels for
+    /// the master, and starts a master if none answers. Bitnami's Sentinel mode does that.
     ///
     /// A script that falls back on the first Pod passes, and so do a Cluster and the workloads of an operator.
     ///

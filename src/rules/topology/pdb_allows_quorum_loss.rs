@@ -15,9 +15,13 @@ rule! {
     /// A PodDisruptionBudget allows more evictions than Redis survives
     ///
     /// ## What it checks
-    /// The evictions that the budget allows at once leave a majority of the Sentinels and their quorum. In a Redis Cluster
-    /// it allows one. Of a master and its replicas it leaves at least one Pod. Percentages are rounded up, as Kubernetes
-    /// does. It is not checked at admission.
+    /// A budget must not allow too many evictions at once:
+    ///
+    /// - Of Sentinels, it must leave both a majority and their quorum.
+    /// - In a Redis Cluster, it may allow only one eviction.
+    /// - Of a master and its replicas, it must leave at least one Pod.
+    ///
+    /// Percentages are rounded up, as Kubernetes does. The webhook does not check this rule.
     ///
     /// ## Why it matters
     /// An upgrade drains several nodes at once if budgets let it. Without a majority, Sentinels can't replace the master that
@@ -49,8 +53,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`.
-    /// Change the budget; drains then take longer. A `minAvailable` must follow the number of replicas.
+    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`. A stricter budget makes
+    /// drains take longer. If you use `minAvailable`, change it whenever the number of replicas changes.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application". Redis, "High availability with Redis Sentinel" and

@@ -13,9 +13,10 @@ rule! {
     /// A PodDisruptionBudget never allows an eviction
     ///
     /// ## What it checks
-    /// At most one budget selects the Pods, and it allows one eviction while all Pods are healthy. Percentages are rounded
-    /// up, as Kubernetes does. The Pods of all Redis workloads that the budget selects count. If its selector may also match
-    /// other applications, only `maxUnavailable: 0` and `minAvailable: 100%` are reported. It is not checked at admission.
+    /// At most one budget may select the Pods, and it must allow one eviction while all Pods are healthy. Percentages
+    /// are rounded up, as Kubernetes does. The Pods of all Redis workloads that the budget selects count. If its
+    /// selector may also match other applications, only `maxUnavailable: 0` and `minAvailable: 100%` are reported. The
+    /// webhook does not check this rule.
     ///
     /// ## Why it matters
     /// A drain waits for the budget for ever, so node upgrades and the cluster autoscaler hang. Managed clusters give up
@@ -45,10 +46,12 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`.
-    /// The budget may be meant to make somebody move the Pod by hand. A `minAvailable` must follow the number of replicas.
-    /// No number fits beside an autoscaler, so replace the budget: a server-side apply can refuse a change of the field.
-    /// Create the new budget first. Drains then wait until you delete the old one, and the Pods are never unprotected.
+    /// No automatic fix, but `fix --suggested` can write the advice for a `maxUnavailable`. The budget may be meant to
+    /// make somebody move the Pod by hand.
+    ///
+    /// A `minAvailable` must change with the number of replicas, so no value suits a workload with an autoscaler. In
+    /// that case, create a second budget with `maxUnavailable: 1`, and then delete the old one. Drains wait while both
+    /// exist, so the Pods are never unprotected. Editing the old budget instead can fail under server-side apply.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application" and "API-initiated Eviction".

@@ -16,11 +16,12 @@ rule! {
     /// No PodDisruptionBudget covers the Pods of a workload
     ///
     /// ## What it checks
-    /// From two replicas on, a PodDisruptionBudget of the namespace selects the Pods.
+    /// A workload with two or more replicas must have a PodDisruptionBudget that selects its Pods. The webhook does not
+    /// check this rule, because it would have to list all budgets.
     ///
     /// ## Why it matters
-    /// Without one the drain of nodes, as at an upgrade of the cluster, may evict all Pods at once: a master with its
-    /// replicas, or the majority of the Sentinels, so that no failover can be agreed on.
+    /// Without a budget, draining nodes for an upgrade may evict all Pods at once. That can take a master together with
+    /// its replicas, or so many Sentinels that they can't agree on a failover.
     ///
     /// ## Fails
     /// ```yaml
@@ -59,9 +60,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// No automatic fix, but `fix --suggested` can write the advice.
-    /// A budget also stops drains, so check how many Pods may be away. It is not checked at
-    /// admission, where a list of all budgets would cost more than the warning is worth.
+    /// No automatic fix, but `fix --suggested` can write the advice. A budget can also block drains, so check how many
+    /// Pods may be down at once.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application".

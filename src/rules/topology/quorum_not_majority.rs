@@ -19,16 +19,18 @@ rule! {
     /// The quorum of the Sentinels is not their majority
     ///
     /// ## What it checks
-    /// The effective quorum of Sentinels for each master that they watch, against their number: those of the workload, of others
-    /// that watch the same master, and those that the configuration names (`sentinel known-sentinel`).
+    /// The rule compares the quorum for each master with the number of Sentinels that watch it. It counts the Sentinels
+    /// of this workload, those of other workloads, and those that the configuration names (`sentinel known-sentinel`).
+    ///
+    /// One or two Sentinels with a higher quorum may belong to a set that is spread over workloads, clusters or
+    /// machines. The finding is then medium, unless an update reduces the Sentinels to so few.
     ///
     /// ## Why it matters
-    /// High where the quorum exceeds the Sentinels: they never agree that the master is down. Medium where it equals them:
-    /// the loss of one, which is likely the master's own, ends every failover. Low below a majority: legal, since Redis
-    /// needs a majority to authorise the failover anyway, but a minority starts elections that it can't win.
-    ///
-    /// One or two Sentinels with a higher quorum may be part of a set that is spread over workloads, clusters or machines:
-    /// that is Medium, and says so. It is High where an update leaves so few.
+    /// - If the quorum exceeds the number of Sentinels, they never agree that the master is down. This is high.
+    /// - If it equals their number, the loss of one Sentinel prevents every failover, and one is often lost with the
+    ///   master. This is medium.
+    /// - If it is below a majority, a minority can start elections that it can't win. This is low, since a failover
+    ///   needs a majority anyway.
     ///
     /// ## Fails
     /// ```yaml

@@ -15,9 +15,9 @@ rule! {
     /// A command that the failover depends on is renamed
     ///
     /// ## What it checks
-    /// On servers that Sentinels watch, `CONFIG`, `SLAVEOF`, `CLIENT` and `INFO` keep their names, or each Sentinel
-    /// knows the new ones by `sentinel rename-command`. A command that is renamed to `""` can't be made known.
-    /// `REPLICAOF` and `SHUTDOWN` may be renamed.
+    /// On servers that Sentinels watch, `CONFIG`, `SLAVEOF`, `CLIENT` and `INFO` must keep their names, unless
+    /// `sentinel rename-command` tells each Sentinel the new ones. That does not work for a command that is renamed to
+    /// `""`. `REPLICAOF` and `SHUTDOWN` may be renamed.
     ///
     /// The operators of a `RedisFailover` and a `ValkeyCluster` need `CONFIG` themselves.
     ///

@@ -14,15 +14,16 @@ rule! {
     /// Each new Pod is a new Sentinel to the others
     ///
     /// ## What it checks
-    /// A Sentinel keeps its id or its address when its Pod is replaced. It keeps the id with `sentinel myid`, or with
-    /// its configuration file on a claim. It keeps the address with a `sentinel announce-ip` other than the Pod's IP;
-    /// before Redis 7 that is not enough.
+    /// A Sentinel must keep its id or its address when its Pod is replaced. It keeps the id with `sentinel myid`, or
+    /// with its configuration file on a claim. It keeps the address with a `sentinel announce-ip` other than the Pod's
+    /// IP. Before Redis 7, the address alone is not enough.
     ///
     /// A script that runs `SENTINEL RESET` passes, and so do the Sentinels of an operator.
     ///
     /// ## Why it matters
-    /// Sentinels never forget one another. Each one that comes back with a new id and a new address stays in the count
-    /// as a dead one. After a few restarts the living are no majority of that count, and no failover is authorised.
+    /// Sentinels never forget one another. When one comes back with a new id and a new address, the others still count
+    /// its old self as a dead Sentinel. After a few restarts, the running Sentinels are no longer a majority, and can't
+    /// authorise a failover.
     ///
     /// ## Fails
     /// ```yaml
@@ -49,8 +50,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: the Sentinels that are already counted go away only by `SENTINEL RESET` on each of the
-    /// others.
+    /// Manual fix: to remove the dead Sentinels that are already counted, run `SENTINEL RESET` on each running one.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel", adding or removing Sentinels. Tried on Redis 6.2, 7.0, 8.8 and

@@ -17,11 +17,12 @@ rule! {
     /// Sentinel monitors the IP address of a Pod
     ///
     /// ## What it checks
-    /// The host in `sentinel monitor` is not an address in 10.244.0.0/16, 10.42.0.0/16 or 10.233.64.0/18, the usual Pod networks of
-    /// Flannel, k3s and Kubespray, unless a Service has it. Any other address may be that of a machine or a Service elsewhere.
+    /// The rule reports a `sentinel monitor` address in 10.244.0.0/16, 10.42.0.0/16 or 10.233.64.0/18, unless a Service
+    /// has that address. These are the usual Pod networks of Flannel, k3s and Kubespray. Any other address passes,
+    /// because it may belong to a machine or a Service elsewhere.
     ///
-    /// Sentinels in Pods of their own also do not look up the name of a server's Pod or headless Service, with `getent`, `dig` or
-    /// `nslookup`, and monitor the answer.
+    /// It also reports Sentinels in their own Pods that monitor the result of a DNS lookup (`getent`, `dig` or
+    /// `nslookup`) of a server's Pod or headless Service.
     ///
     /// ## Why it matters
     /// A Pod that is replaced gets a new address. Once all servers have moved, the Sentinels keep the dead addresses, hand them to
@@ -49,7 +50,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: running Sentinels keep the old address until they are restarted without their file. Names need Redis 6.2.
+    /// Manual fix: running Sentinels keep the old address until they are restarted without their configuration file.
+    /// Monitoring a host name needs Redis 6.2.
     ///
     /// ## Sources
     /// Tried with a real Sentinel whose master moved to another address.

@@ -15,10 +15,10 @@ rule! {
     /// Sentinel monitors a Service that leads to several Pods
     ///
     /// ## What it checks
-    /// The host in `sentinel monitor` is not the name or the cluster IP of a Service that balances over several Pods. A
-    /// Service for one Pod is sound, as the chart redis-ha has them, and so is a Pod's name under a headless Service.
+    /// The host in `sentinel monitor` must not be the name or the cluster IP of a Service that balances over several
+    /// Pods. A Service for one Pod passes, as in the chart redis-ha, and so does a Pod's name under a headless Service.
     ///
-    /// Admission knows only a StatefulSet's governing Service.
+    /// The webhook checks only a StatefulSet's governing Service.
     ///
     /// ## Why it matters
     /// Each connection to such an address reaches another server. The Sentinels take a replica for the master, or never

@@ -16,15 +16,16 @@ rule! {
     /// All replicas write their data to one claim
     ///
     /// ## What it checks
-    /// The servers of a workload with more than one replica don't keep their data in the same folder of one claim: a volume of
-    /// the Pod template that names a claim is the same for all Pods, in a StatefulSet too. A folder for each Pod
-    /// (`subPathExpr`) passes, and so does a server that writes nothing. Nor do two servers of one Pod write files of the same names
-    /// into one folder of a volume.
+    /// The rule reports a workload with several replicas whose servers keep their data in the same folder of one claim.
+    /// A claim that the Pod template names under `volumes` is shared by all Pods, even in a StatefulSet. A folder for
+    /// each Pod (`subPathExpr`) passes, and so does a server that writes nothing.
+    ///
+    /// It also reports two servers in one Pod that write files of the same name into one folder of a volume.
     ///
     /// ## Why it matters
-    /// Each server writes over the `dump.rdb` and the append-only file of the others, and loads at its next start what another one
-    /// wrote last: data is lost or mixed without an error. Where the claim is for one node at a time, Pods on other nodes
-    /// never start.
+    /// Each server overwrites the `dump.rdb` and the append-only file of the others. At its next start it loads
+    /// whatever was written last, so data is lost or mixed without an error. If only one node can mount the claim, Pods
+    /// on other nodes never start.
     ///
     /// ## Fails
     /// ```yaml
@@ -64,7 +65,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: which of the data sets is the right one, and where it goes.
+    /// Manual fix: you must decide which data set to keep, and where to put it.
     ///
     /// ## Sources
     /// Kubernetes, "StatefulSets", volumeClaimTemplates; Redis, "Redis persistence".

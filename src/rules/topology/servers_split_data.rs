@@ -19,11 +19,12 @@ rule! {
     /// One Service spreads clients over unrelated data sets
     ///
     /// ## What it checks
-    /// A workload of several standalone servers is not behind a Service with a cluster IP that leads to their port.
-    /// Standalone means: no `replicaof`, no Sentinel, no Cluster, and no script or agent in the Pod that may join them.
+    /// The rule reports several standalone servers of one workload behind a Service with a cluster IP. A server is
+    /// standalone if it has no `replicaof`, no Sentinel and no Cluster, and no script or agent in its Pod may join it
+    /// to others.
     ///
-    /// A headless Service passes, since clients can shard over it. So does `internalTrafficPolicy: Local`, which is a
-    /// cache for each node. Admission knows only a StatefulSet's governing Service.
+    /// A headless Service passes, since clients can shard over it. So does `internalTrafficPolicy: Local`, which gives
+    /// each node its own cache. The webhook checks only a StatefulSet's governing Service.
     ///
     /// `deployment-splits-data` is another name for this rule.
     ///

@@ -24,9 +24,12 @@ rule! {
     /// Nothing keeps the Pods of a workload on different nodes
     ///
     /// ## What it checks
-    /// From two replicas on, a Pod anti-affinity or a topology spread constraint selects the workload's own Pods. Preferred
-    /// terms count, and so do zones, a `hostPort` and `hostNetwork`. A single replica whose master is another workload at hand
-    /// passes if either of the two has such a term. From ruleset 0.3 on, a `ValkeyCluster` with replicas has to spread its shards.
+    /// A workload with two or more replicas must have a Pod anti-affinity or a topology spread constraint that selects
+    /// its own Pods. Preferred terms count, and so do zones, a `hostPort` and `hostNetwork`. A `ValkeyCluster` with
+    /// replicas must spread its shards.
+    ///
+    /// If a single replica follows a master in another workload that Plimsoll can read, one of the two workloads must
+    /// have such a term.
     ///
     /// ## Why it matters
     /// By default the scheduler spreads Pods only loosely. If a master shares a node with its replicas or with most
@@ -55,7 +58,8 @@ rule! {
     ///
     /// ## Fix safety
     /// Unsafe: it restarts the Pods and changes where they run. The fix adds a preferred term, which never leaves a Pod
-    /// pending. If a chart's release has no known name, `fix --suggested` leaves out the labels that would hold it.
+    /// pending. If Plimsoll does not know the name of a chart's release, `fix --suggested` leaves out the labels that
+    /// contain that name.
     ///
     /// ## Sources
     /// Kubernetes, "Assigning Pods to Nodes" and "Pod Topology Spread Constraints".

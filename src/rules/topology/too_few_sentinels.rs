@@ -16,18 +16,20 @@ rule! {
     /// Too few Sentinels to agree on a failover
     ///
     /// ## What it checks
-    /// At least three Sentinels watch a master: the replicas of the workload times its Sentinel containers, with those of other
-    /// workloads that watch the same master, also after a scale down. A workload scaled to 0 is at rest and passes. One or two
-    /// with a quorum above their number count on others, which may run elsewhere: `quorum-not-majority` reports these.
+    /// At least three Sentinels must watch a master, also after a scale down. The rule counts the Sentinel containers
+    /// in all Pods of the workload, and those of other workloads that watch the same master. A workload that is scaled
+    /// to 0 passes. One or two Sentinels with a quorum above their number may rely on others elsewhere, so they get
+    /// `quorum-not-majority` instead.
     ///
-    /// Admission counts the StatefulSets, Deployments and DaemonSets that the namespace holds already: apply a single witness
-    /// before the pair that it completes. Where Sentinels elsewhere may watch the master, the number is an unknown fact:
-    /// the workloads
-    /// can't be listed, one of them has Sentinels whose master is not written out, or the master is in another namespace.
+    /// The webhook counts the StatefulSets, Deployments and DaemonSets that are already in the namespace. So if your
+    /// third Sentinel has a workload of its own, apply it before the other two.
+    ///
+    /// The number of Sentinels is an unknown fact if the workloads can't be listed, if one of them has Sentinels whose
+    /// master is not written out, or if the master is in another namespace.
     ///
     /// ## Why it matters
-    /// A failover needs the agreement of a majority of all Sentinels. With two, the loss of one, which is what happens when
-    /// the node of a master and its Sentinel goes away, leaves no majority: there is no failover at all.
+    /// A failover needs the agreement of a majority of all Sentinels. If there are two and one is lost with the
+    /// master's node, no majority is left, and there is no failover.
     ///
     /// ## Fails
     /// ```yaml

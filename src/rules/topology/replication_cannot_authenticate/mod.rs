@@ -20,23 +20,28 @@ rule! {
     /// A replica or Sentinel can't log in to the master
     ///
     /// ## What it checks
-    /// Where the master requires a password, by `requirepass` or an ACL:
-    /// - every replica has `masterauth`;
-    /// - under Sentinel and in a Cluster with replicas the master has it too, since it comes back from a failover as a
-    ///   replica;
-    /// - every Sentinel has `sentinel auth-pass`. Its own `requirepass` does not replace that.
+    /// If the master requires a password, by `requirepass` or an ACL:
     ///
-    /// From ruleset 0.3, also:
-    /// - `tls-replication` is on if the master's port takes TLS, and off if it does not. A Sentinel needs it too;
-    /// - the user that logs in is declared and on. That is `default`, unless `masteruser` or `sentinel auth-user` names one;
-    /// - that user may run PSYNC. A Sentinel's may run PING, INFO, SLAVEOF, SUBSCRIBE and PUBLISH, on `__sentinel__:hello`.
+    /// - Every replica must have `masterauth`.
+    /// - Under Sentinel, and in a Cluster with replicas, the master must have it too, since it comes back from a
+    ///   failover as a replica.
+    /// - Every Sentinel must have `sentinel auth-pass`. Its own `requirepass` does not replace that.
     ///
-    /// Sentinels whose script looks the master up are compared with the servers in their Pod, else with those that the script names, else
-    /// with all replicated servers of the namespace. Such a finding is never denied. It is medium if the servers of a known chart read
-    /// a Secret that may hold the password.
+    /// The rule also checks TLS and users:
+    ///
+    /// - On replicas and Sentinels, `tls-replication` must be on if the master's port uses TLS, and off if it does not.
+    /// - The user that logs in must exist and be on. That is `default`, unless `masteruser` or `sentinel auth-user`
+    ///   names another.
+    /// - A replica's user must be allowed PSYNC. A Sentinel's user must be allowed PING, INFO and SLAVEOF, and
+    ///   SUBSCRIBE and PUBLISH on `__sentinel__:hello`.
+    ///
+    /// If a Sentinel's script looks the master up, Plimsoll assumes that the master is a server in the same Pod.
+    /// Failing that, it takes the servers that the script names, and then all replicated servers of the namespace. Such
+    /// a finding is never denied. It is medium if the servers of a known chart read a Secret that may hold the
+    /// password.
     ///
     /// A replica with `masterauth` for a master without a password is reported too. Passwords are not compared, and one
-    /// that a script may set at run time passes. Admission does not look up a master in another workload.
+    /// that a script may set at run time passes. The webhook does not look up a master in another workload.
     ///
     /// ## Why it matters
     /// Everything starts and looks healthy. But a replica that is refused never gets any data, and Sentinels that are
