@@ -137,7 +137,6 @@ fn finding_shows_its_action_under_a_newer_ruleset() {
 
 #[test]
 fn rules_shows_the_ruleset_that_an_action_needs() {
-    let manual = fs::read_to_string(root().join("docs/rulesets.md")).unwrap();
     let listed = plimsoll(&["rules"]).out;
     let full = plimsoll(&["rules", "-o", "json"]).json();
     for rule in plimsoll::rules::all() {
@@ -147,7 +146,7 @@ fn rules_shows_the_ruleset_that_an_action_needs() {
         let hint = format!(" with --ruleset {}.{})", rule.since.0, rule.since.1);
         let line = listed.lines().skip_while(|line| line.split_whitespace().next() != Some(rule.id)).nth(2).unwrap();
         assert_eq!(line.contains(&hint), waits, "{}: {line}", rule.id);
-        assert!(manual.contains(&format!(" {}.{}", rule.since.0, rule.since.1)), "{}", rule.id);
+        assert!(!plimsoll(&["explain", rule.id]).out.contains(&hint), "{}", rule.id);
     }
     assert!(listed.contains("production: warn (deny with --ruleset 0.2)"), "{listed}");
 }
