@@ -117,7 +117,7 @@ pub(in crate::report) fn list_undercount_warnings(
 ) -> Vec<&'static str> {
     let mut caveats = Vec::new();
     if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
-        caveats.push("These settings miss some servers that can lose data: add --profile resilient --ruleset latest.");
+        caveats.push("These settings miss some servers that can lose data: add --profile bounded --ruleset latest.");
     }
     if unknown_fact_count > 0 {
         caveats.push("Some facts are unknown, so more workloads may lose data or be refused.");
