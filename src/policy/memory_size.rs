@@ -6,10 +6,11 @@ use std::str::FromStr;
 
 use crate::kubernetes::Quantity;
 
-/// The valid sizes in bytes. Below 32Mi no maxmemory fits, and a number outside this range usually lacks its unit.
+/// The valid memory limits of a Redis server, in bytes. Below 32Mi no maxmemory fits, and a number outside this range
+/// usually lacks its unit.
 const RANGE: RangeInclusive<u64> = (32 << 20)..=(64 << 40);
 
-/// A memory limit that a server can run with.
+/// A container memory limit for a Redis server, in bytes, from 32Mi to 64Ti.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct MemorySize(u64);
 

@@ -19,7 +19,7 @@ use crate::rules::{
 pub struct Policy {
     /// The name of the `RedisPolicy` or profile.
     pub name: String,
-    /// The method by which a derived maxmemory is delivered to the server.
+    /// The setting that decides where a fix writes the computed maxmemory, such as in the mounted ConfigMap.
     pub delivery: DeliveryMode,
     /// A digest of the policy's spec. Saved reports use it to detect that the policy was edited.
     pub(crate) checksum: String,
@@ -27,8 +27,8 @@ pub struct Policy {
     pub(crate) matches: RawMatch,
     pub(crate) mode: Mode,
     pub(crate) derivation: Derivation,
-    /// The expected writes during a Redis snapshot; set if the policy gives a write rate or derives maxmemory by
-    /// headroom.
+    /// The expected write load while Redis saves an RDB snapshot; `None` unless the policy gives a write rate or
+    /// derives maxmemory by headroom.
     pub(crate) writes: Option<Writes>,
     pub(crate) write_to: FixDestination,
     pub(crate) purpose: Option<Purpose>,
@@ -36,10 +36,10 @@ pub struct Policy {
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
     pub(crate) on_recovery: OnRecovery,
-    /// The installation's memory limit for a new server that sets no memory.
+    /// The memory limit that the installation gives a new server that sets no memory; `None` if it has no default.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
-    /// The ruleset version that the policy names, if any.
+    /// The ruleset version that the policy opts into; `None` if it names none.
     pub(crate) ruleset: Option<Ruleset>,
     /// The original settings of the rules whose actions are capped because the rules are newer than the policy's
     /// ruleset.
@@ -57,7 +57,7 @@ pub(crate) struct RuleSetting {
     pub(crate) check: Arc<dyn ConfiguredRule>,
     pub(super) response: FindingActions,
     pub(super) severities: BTreeMap<Severity, FindingActions>,
-    /// True if the rule is off for any server but a cache.
+    /// True if the rule applies only to servers whose purpose is `cache`.
     pub(crate) is_only_for_caches: bool,
 }
 
@@ -165,7 +165,7 @@ impl Policy {
             .filter(|setting| setting.may_mutate_workload() && setting.info.doors.include(Door::Admission))
     }
 
-    /// Lists the rules that are not off and that `check --before` runs on a change.
+    /// Lists the enabled rules that compare two versions of a workload, which `check --before` runs.
     pub(crate) fn list_active_rules_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
         let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
         comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
@@ -181,14 +181,14 @@ impl Policy {
     }
 
     /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
-    /// `named_rule_ids` are the rules that the policy configures explicitly.
-    pub(super) fn cap_actions_of_rules_newer_than(&mut self, ruleset: Option<Ruleset>, named_rule_ids: &[String]) {
+    /// `configured_rule_ids` are the rules that the policy configures explicitly.
+    pub(super) fn cap_actions_of_rules_newer_than(&mut self, ruleset: Option<Ruleset>, configured_rule_ids: &[String]) {
         self.ruleset = ruleset;
-        self.disable_unrequested_pubsub_buffer_rule(named_rule_ids);
-        self.enable_no_snapshot_fix_for_caches(named_rule_ids);
+        self.disable_unrequested_pubsub_buffer_rule(configured_rule_ids);
+        self.enable_no_snapshot_fix_for_caches(configured_rule_ids);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.fix_limits_output_buffer())) {
-            let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
+            let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
                 None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
@@ -205,29 +205,31 @@ impl Policy {
         }
     }
 
-    /// Turns off the rule that limits Pub/Sub output buffers, unless the policy asks for it. Such a limit loses
-    /// messages even on an empty server.
-    fn disable_unrequested_pubsub_buffer_rule(&mut self, named_rule_ids: &[String]) {
+    /// Turns off the rule that limits Pub/Sub output buffers, if the ruleset makes it opt-in and the policy neither
+    /// configures it nor derives maxmemory by `resilient` or headroom. Such a limit loses messages even on an empty
+    /// server.
+    fn disable_unrequested_pubsub_buffer_rule(&mut self, configured_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
             if setting.mutates_by_adding_directive(OutputBufferClass::Subscriber.directive_name())
-                && !named_rule_ids.iter().any(|id| id == setting.info.id)
+                && !configured_rule_ids.iter().any(|id| id == setting.info.id)
             {
                 setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };
             }
         }
     }
 
-    /// Enables the fix that writes `save ""`, for caches only. A cache then passes a profile that requires a volume.
-    fn enable_no_snapshot_fix_for_caches(&mut self, named_rule_ids: &[String]) {
+    /// Enables the fix that writes `save ""` for caches, if the ruleset allows that and the policy does not configure
+    /// the rule. A cache then passes a profile that requires a volume.
+    fn enable_no_snapshot_fix_for_caches(&mut self, configured_rule_ids: &[String]) {
         if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
+            let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
             if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off() && !is_named {
                 setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;

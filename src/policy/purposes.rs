@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::purpose::KnownPurpose;
 
-/// A purpose that plimsoll.toml or a deploying object declares for some workloads.
+/// A purpose, such as `cache`, that plimsoll.toml or an Argo CD or Flux object declares for some workloads.
 #[derive(Debug, Clone)]
 pub(crate) struct PurposeDeclaration {
     pub(crate) purpose: KnownPurpose,
@@ -31,7 +31,7 @@ pub(crate) struct ServiceAddress {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RepositoryPurposes {
     pub(crate) declarations: Vec<PurposeDeclaration>,
-    /// The summaries of each Service's clients.
+    /// For each Service, a JSON summary of each workload that connects to it.
     pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
     /// The NetworkPolicies in plain manifest files, keyed by file.
     pub(crate) network_policies: BTreeMap<Arc<str>, Vec<Arc<Value>>>,

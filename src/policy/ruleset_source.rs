@@ -7,6 +7,6 @@ pub(crate) enum RulesetSource {
     Flag,
     /// `spec.ruleset` of the workload's policy.
     Policy,
-    /// No setting: no policy from `--policy` matches the workload, and `--ruleset` is not given.
+    /// The ruleset is not selected: no policy from `--policy` matches the workload, and `--ruleset` is not given.
     Unmatched,
 }

@@ -34,11 +34,11 @@ pub struct Policies {
     pub(crate) exceptions: Arc<[Exception]>,
     pub(crate) ignored: Arc<[IgnoredRule]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
-    /// The part of `repository` that is about the one workload that is being judged.
+    /// The evidence from a repository's files about the purpose of the one workload that is being judged, if any.
     pub(crate) evidence: Option<Arc<RepositoryEvidence>>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     pub(crate) mode: Mode,
-    /// The label that exempts a namespace from the global cap in `mode`.
+    /// The namespace label that exempts a namespace from the global cap on modes; `None` if no label does.
     pub(crate) enforce_label: Option<Arc<EnforceLabel>>,
     /// If true, every policy runs in `enforce`, regardless of the configured modes.
     is_preview: bool,
@@ -51,8 +51,8 @@ pub struct Policies {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ShownAdvice {
     All,
-    /// Only high-severity findings that harm a server. The "next steps" of an audit may quote their advice.
-    /// The table of such an audit shows no finding's action, so admission is not simulated for the findings.
+    /// Advice is shown only for high-severity findings that harm a server, which the "next steps" of an audit may
+    /// quote. The table of such an audit shows no finding's action, so admission is not simulated for the findings.
     Urgent,
     /// No advice is shown, so no patches are built either.
     None,
@@ -78,13 +78,14 @@ impl Policies {
         self
     }
 
-    /// Adds rules that a repository switches off.
+    /// Adds entries that switch off rules for some of a repository's files.
     pub(crate) fn with_ignored_rules(mut self, ignored: &[IgnoredRule]) -> Self {
         self.ignored = self.ignored.iter().chain(ignored).cloned().collect();
         self
     }
 
-    /// Adds the `[[ignore]]` entries of plimsoll.toml. The ruleset decides which files their paths are matched against.
+    /// Adds the `[[ignore]]` entries of plimsoll.toml. The newest ruleset in use decides whether their paths are
+    /// matched against the file that contains the finding.
     pub(crate) fn with_ignored_rules_from_config(self, entries: &[IgnoredRule]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
@@ -180,7 +181,7 @@ impl Policies {
         }
     }
 
-    /// Returns the newest ruleset that the profile or any policy names.
+    /// Returns the newest ruleset that the fallback profile or any policy names; `None` if none names a ruleset.
     pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
         self.list_rulesets_named_by_policies().max()
     }
@@ -226,7 +227,7 @@ impl Policies {
         self
     }
 
-    /// Returns the labels of all known namespaces.
+    /// Returns the labels of all known namespaces, keyed by the namespace's name.
     pub(crate) fn namespaces(&self) -> &BTreeMap<String, Labels> {
         &self.namespaces
     }
@@ -256,7 +257,8 @@ impl Policies {
         if policies.all(|policy| policy.images.is_empty()) { None } else { Some(self) }
     }
 
-    /// Reads a workload as [`Workload::read`] does, with the `images` of these policies.
+    /// Parses `object` into a model, resolving the image aliases of these policies; `None` if [`Workload::read`] would
+    /// return `None`.
     pub(crate) fn read_workload(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Option<Workload> {
         let surroundings = Surroundings::from(inventory).with_image_aliases(self.image_aliases());
         surroundings.read_workload(object).map(Arc::unwrap_or_clone)
@@ -334,7 +336,7 @@ impl Policies {
         is_lower.then(|| Self { is_preview: true, ..self.clone() })
     }
 
-    /// Returns true if these policies come from [`Self::to_enforce_preview`].
+    /// Returns true if every policy is forced to `enforce`, to preview the result that a request would have there.
     pub(crate) fn is_preview(&self) -> bool {
         self.is_preview
     }
@@ -360,7 +362,8 @@ impl Policies {
         })
     }
 
-    /// Returns the earliest end among the exceptions that currently apply to `workload` under `policy`.
+    /// Returns the earliest expiry among the exceptions that now apply to `workload` under `policy`; `None` if none
+    /// does.
     pub(crate) fn find_next_exception_expiry(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
         let now = self.now?;
         let honoured = &policy.exceptions;

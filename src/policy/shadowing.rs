@@ -5,13 +5,14 @@ use super::action::Action;
 use super::model::Policy;
 use crate::yaml::{Diagnostic, Path};
 
-/// Returns a warning if `winner` takes precedence over `other` for some workloads, and lacks a custom rule of `other`.
-pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, other: &Policy) -> Option<Diagnostic> {
-    if winner.priority <= other.priority || winner.name == other.name {
+/// Returns a warning if `winner` takes precedence over `shadowed` for some workloads, and lacks an enabled custom rule
+/// of `shadowed`.
+pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, shadowed: &Policy) -> Option<Diagnostic> {
+    if winner.priority <= shadowed.priority || winner.name == shadowed.name {
         return None;
     }
     let mut lost = Vec::new();
-    for rule in other.custom.iter().filter(|rule| rule.action() != Action::Off) {
+    for rule in shadowed.custom.iter().filter(|rule| rule.action() != Action::Off) {
         if !winner.custom.iter().any(|own| own.name == rule.name) {
             lost.push(rule.name.as_str());
         }
@@ -19,15 +20,15 @@ pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, other: &Policy) -> 
     if lost.is_empty() {
         return None;
     }
-    let namespaces = winner.matches.find_overlapping_namespaces(&other.matches)?;
+    let namespaces = winner.matches.find_overlapping_namespaces(&shadowed.matches)?;
     let place = match namespaces.as_slice() {
         [] => "where both match".to_owned(),
         [name] => format!("in namespace {name}"),
         names => format!("in namespaces {}", names.join(", ")),
     };
-    let (winner, other, lost) = (&winner.name, &other.name, lost.join(", "));
+    let (winner, shadowed, lost) = (&winner.name, &shadowed.name, lost.join(", "));
     let message = format!(
-        "policy {winner} replaces policy {other} {place}, which turns off {lost}; copy its customRules into {winner}"
+        "policy {winner} replaces policy {shadowed} {place}, which turns off {lost}; copy its customRules into {winner}"
     );
     Some(Diagnostic::new(Path::root("spec").key("priority"), message))
 }
