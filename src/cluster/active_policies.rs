@@ -49,15 +49,16 @@ pub struct PolicyCounts {
 pub(crate) struct ActivePolicies {
     base: Policies,
     in_force: Arc<ArcSwap<Policies>>,
-    /// The policies of the last set without an error.
+    /// The `RedisPolicy` objects from the last time that all of them were valid; `None` if they never were.
     last_good: Option<Vec<Arc<Value>>>,
     pub(crate) counts: PolicyCounts,
-    /// True if ineffective mode labels are logged. False outside the webhook, which alone has the enforce label.
+    /// True if a namespace's mode label that has no effect is logged. Only the webhook sets this, because only it knows
+    /// which label turns on `enforce`.
     pub(crate) checks_labels: bool,
     logged: LoggedState,
 }
 
-/// The state that was last logged, kept so that only changes are logged.
+/// The policy names, errors and warnings that were last logged, kept so that only changes are logged.
 #[derive(Default, PartialEq)]
 struct LoggedState {
     names: Vec<String>,
@@ -68,9 +69,9 @@ struct LoggedState {
 }
 
 impl ActivePolicies {
-    pub(crate) fn new(base: Policies, in_force: Arc<ArcSwap<Policies>>) -> Self {
+    pub(crate) fn new(base_policies: Policies, in_force: Arc<ArcSwap<Policies>>) -> Self {
         Self {
-            base,
+            base: base_policies,
             in_force,
             last_good: None,
             counts: PolicyCounts::default(),
@@ -79,19 +80,20 @@ impl ActivePolicies {
         }
     }
 
-    /// Puts the watched policies into force. Returns the input for their statuses; `None` if policies are not watched.
-    pub(crate) fn update_from_snapshot(&mut self, state: PolicyWatchSnapshot) -> Option<PolicyState> {
-        let Some([policies, exceptions]) = &state.policies_and_exceptions else {
-            let set = self.base.clone().with_namespaces(state.namespaces);
-            self.publish_policy_set(set, &[], state.watch_errors);
+    /// Puts the watched policies into force, or the last valid ones if any is invalid. Returns the data from which
+    /// their `status` is computed; `None` if policies are not watched.
+    pub(crate) fn update_from_snapshot(&mut self, snapshot: PolicyWatchSnapshot) -> Option<PolicyState> {
+        let Some([policies, exceptions]) = &snapshot.policies_and_exceptions else {
+            let set = self.base.clone().with_namespaces(snapshot.namespaces);
+            self.publish_policy_set(set, &[], snapshot.watch_errors);
             return None;
         };
-        let (built, refused) = state.build_policy_set(&self.base, policies, exceptions);
+        let (built, refused) = snapshot.build_policy_set(&self.base, policies, exceptions);
         let is_refused = |object: &Arc<Value>| refused.iter().any(|refused| refused.object == ObjectRef::of(object));
         let is_good = !policies.iter().any(is_refused);
         // Until a fully valid set has been seen, the valid policies of this set apply.
         let (set, used) = match &self.last_good {
-            Some(good) if !is_good => (state.build_policy_set(&self.base, good, exceptions).0, good.clone()),
+            Some(good) if !is_good => (snapshot.build_policy_set(&self.base, good, exceptions).0, good.clone()),
             _ => (built, policies.iter().filter(|object| !is_refused(object)).map(Arc::clone).collect()),
         };
         if is_good {
@@ -104,7 +106,7 @@ impl ActivePolicies {
             refused,
             set: set.clone().at(Timestamp::now()),
         };
-        self.publish_policy_set(set, &policy_state.refused, state.watch_errors);
+        self.publish_policy_set(set, &policy_state.refused, snapshot.watch_errors);
         Some(policy_state)
     }
 

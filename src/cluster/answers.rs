@@ -32,8 +32,8 @@ pub(super) struct BoundedLookupClient {
     large_response_permits: Arc<Semaphore>,
 }
 
-/// Reads all pages of one look-up. The reader keeps its permit until it is dropped, because acquiring a permit for each
-/// page could deadlock with other readers.
+/// A reader for all response pages of one look-up. It keeps its concurrency permit until it is dropped, because
+/// acquiring a permit for each page could deadlock with other readers.
 pub(super) struct LookupResponseReader<'a> {
     client: &'a Client,
     bytes_read: usize,
@@ -49,7 +49,7 @@ pub(super) enum LookupResponseError {
     Forbidden,
     /// The response exceeds the size limit.
     TooLarge,
-    /// Another failure, described for the look-up's `needs`.
+    /// Any other failure, with the text that tells the user which input is missing.
     Other(String),
 }
 

@@ -41,9 +41,9 @@ pub(crate) fn read_generation(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
 
-fn build_accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
+fn build_accepted_condition(object: &Value, invalid_objects: &[Refused]) -> StatusCondition {
     let name = ObjectRef::of(object);
-    match refused.iter().find(|refused| refused.object == name) {
+    match invalid_objects.iter().find(|refused| refused.object == name) {
         None => StatusCondition { name: "Accepted", is_true: true, reason: "Valid", message: "it is valid".to_owned() },
         Some(refused) => {
             let lines: Vec<String> = refused.diagnostics.iter().map(ToString::to_string).collect();
@@ -106,7 +106,8 @@ pub(crate) fn is_status_up_to_date(object: &Value, status: &PolicyObjectStatus) 
     })
 }
 
-/// Builds the JSON of a `status` patch. A missing mode becomes null, which removes the stored mode.
+/// Builds the `status` for a merge patch of a policy or exception. A mode of `None` becomes null, which removes the
+/// stored mode.
 pub(crate) fn build_status_json(object: &Value, status: &PolicyObjectStatus) -> Value {
     let conditions = status.conditions.each_ref().map(|condition| build_condition_json(object, condition));
     json!({"mode": status.mode.map(Mode::name), "conditions": conditions})

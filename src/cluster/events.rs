@@ -16,14 +16,14 @@ const MAX_NAME_BYTES: usize = 200;
 /// The maximum length of an Event's `note` that the API server accepts, in bytes.
 const MAX_NOTE_BYTES: usize = 1024;
 
-/// The fields that all Events of one reason share.
+/// The fields that all Kubernetes Events with the same `reason` share.
 #[derive(Debug)]
 pub(crate) struct EventKind {
     pub(crate) controller: &'static str,
     pub(crate) instance: &'static str,
     pub(crate) action: &'static str,
     pub(crate) reason: &'static str,
-    /// `Normal` or `Warning`.
+    /// The Event's `type`: `Normal` or `Warning`.
     pub(crate) event_type: &'static str,
 }
 
@@ -38,15 +38,16 @@ pub(crate) struct NewEvent {
 }
 
 impl EventKind {
-    /// Builds an Event on the object with this `uid`. Events with the same `uid` and `fingerprint` get the same name.
+    /// Builds an Event about the object with this `uid`. Events with the same `uid` and `deduplication_key` get the
+    /// same name, so only the first is stored.
     pub(crate) fn build_event(
         &'static self,
         regarding: ObjectRef,
         uid: &str,
-        fingerprint: &str,
+        deduplication_key: &str,
         note: &str,
     ) -> NewEvent {
-        let digest = Sha256::digest(format!("{uid} {fingerprint}"));
+        let digest = Sha256::digest(format!("{uid} {deduplication_key}"));
         let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
         let name =
             format!("{}.{digest}", truncate_to_bytes(&regarding.name, MAX_NAME_BYTES).trim_end_matches(['-', '.']));

@@ -22,7 +22,7 @@ const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 /// The interval between attempts to renew or acquire the Lease.
 const RETRY_PERIOD: Duration = Duration::from_secs(2);
 
-/// A Lease that one replica holds at a time.
+/// This replica's handle to the Kubernetes Lease through which the replicas elect a leader.
 pub(crate) struct Lease {
     api: Api<LeaseObject>,
     name: String,

@@ -55,7 +55,7 @@ pub enum ReadError {
     /// The API server returned another error, such as for an invalid selector.
     #[error("the API server answered {code}: {message}")]
     Refused {
-        /// The status code.
+        /// The HTTP status code of the API server's response.
         code: u16,
         /// The API server's error message.
         message: String,
@@ -103,7 +103,7 @@ impl ClusterReader {
         parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
-    /// Lists the objects of a kind, and collects the values that `keep` returns. `keep` gets each item's JSON text,
+    /// Lists the objects of a kind, and collects each `Some` that `keep` returns. `keep` gets each item's JSON text,
     /// which lacks `apiVersion` and `kind`.
     ///
     /// # Errors
@@ -117,13 +117,14 @@ impl ClusterReader {
         self.list_with_field_selector(kind, scope, None, keep).await
     }
 
-    /// Lists objects like [`Self::list`], with an optional field selector.
+    /// Lists the objects of a kind that match `field_selector`, if given, and collects each `Some` that
+    /// `filter_map_item_json` returns for an item's JSON text.
     pub(crate) async fn list_with_field_selector<T>(
         &self,
         kind: &Kind,
         scope: &ListScope,
         field_selector: Option<&str>,
-        mut keep: impl FnMut(&str) -> Option<T>,
+        mut filter_map_item_json: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
         let requests = build_collection_request(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
         let mut restarts = 0;
@@ -144,7 +145,7 @@ impl ClusterReader {
             let page: ListResponsePage =
                 serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))?;
             let items = page.items.unwrap_or_default();
-            kept.extend(items.iter().filter_map(|item| keep(item.get())));
+            kept.extend(items.iter().filter_map(|item| filter_map_item_json(item.get())));
             if page.metadata.token.is_empty() {
                 return Ok(kept);
             }
@@ -208,7 +209,8 @@ impl ClusterReader {
     }
 }
 
-/// Returns the message of the innermost source of `error`. The outer errors only name their layer.
+/// Returns the message of the innermost source of `error`, because the outer errors only name a layer of the HTTP
+/// client.
 pub(super) fn format_root_cause(error: &dyn std::error::Error) -> String {
     let mut root = error;
     while let Some(source) = root.source() {

@@ -13,7 +13,7 @@ use crate::kubernetes::ObjectRef;
 const MAX_LINES: i64 = 1000;
 const MAX_BYTES: usize = 256 << 10;
 
-/// One of the two runs of a container whose logs a node keeps.
+/// The container instance whose log is read: the latest, or the previous one as with `kubectl logs --previous`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ContainerRun {
     Latest,

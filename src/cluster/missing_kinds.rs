@@ -8,7 +8,8 @@ use tokio::time::Instant;
 
 use crate::kubernetes::Kind;
 
-/// The time for which a 404 is remembered; shorter than it takes to install a CRD and its controller.
+/// The time for which a kind counts as not installed after a 404; shorter than it takes to install a CRD and its
+/// controller.
 const MAX_AGE: Duration = Duration::from_secs(10);
 
 /// The time of the last 404 for each optional kind that is not installed.

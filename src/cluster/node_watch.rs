@@ -38,7 +38,8 @@ impl NodeWatch {
         Self { nodes, _tasks: tasks }
     }
 
-    /// Returns the nodes as they were last seen; `Seen::Absent` without the optional permission to read nodes.
+    /// Returns the nodes that the watch last reported; `Seen::Absent` if it has none yet, or RBAC forbids reading
+    /// nodes.
     pub(crate) fn list_watched_nodes(&self) -> Seen<Vec<Arc<Value>>> {
         let observed = self.nodes.borrow();
         match &observed.objects {

@@ -25,7 +25,8 @@ pub(crate) struct KindWatchState<T> {
     pub(crate) objects: Option<Arc<BTreeMap<(String, String), T>>>,
     /// The error of the watch, because of which `objects` may be stale.
     pub(crate) watch_error: Option<String>,
-    /// The HTTP status with which the API server refused the list or watch; 404 for a kind that is not installed.
+    /// The HTTP status with which the API server refused the list or watch, such as 404 for a kind that is not
+    /// installed; `None` if it did not refuse.
     pub(crate) refusal_status: Option<u16>,
 }
 
@@ -61,15 +62,15 @@ impl<T> KindWatchState<T> {
 }
 
 impl<T: Clone + PartialEq> KindWatchState<T> {
-    /// Stores an object's kept value, or removes the entry for `None`. Returns false if that changes nothing. The map
-    /// is edited in place, because there may be thousands of objects and many events a second.
-    fn upsert_or_remove_object(&mut self, namespace_and_name: (String, String), kept: Option<T>) -> bool {
-        if self.objects.as_ref().and_then(|objects| objects.get(&namespace_and_name)) == kept.as_ref() {
+    /// Stores `value` for an object, or removes the object if `value` is `None`. Returns false if that changes nothing.
+    /// The map is edited in place, because there may be thousands of objects and many events a second.
+    fn upsert_or_remove_object(&mut self, namespace_and_name: (String, String), value: Option<T>) -> bool {
+        if self.objects.as_ref().and_then(|objects| objects.get(&namespace_and_name)) == value.as_ref() {
             return false;
         }
         let objects = Arc::make_mut(self.objects.get_or_insert_default());
-        match kept {
-            Some(kept) => drop(objects.insert(namespace_and_name, kept)),
+        match value {
+            Some(value) => drop(objects.insert(namespace_and_name, value)),
             None => drop(objects.remove(&namespace_and_name)),
         }
         true
@@ -81,12 +82,13 @@ pub(crate) fn create_watch_state_channel<T>() -> (Sender<KindWatchState<T>>, Rec
     watch::channel(KindWatchState { objects: None, watch_error: None, refusal_status: None })
 }
 
-/// Watches a kind forever, and publishes in `observed` the value that `keep` returns for each object.
+/// Watches a kind forever, and publishes through `state_sender` each `Some` that `filter_map_object` returns for an
+/// object.
 pub(crate) async fn watch_kind<K, T>(
     api: Api<K>,
     config: watcher::Config,
-    observed: Sender<KindWatchState<T>>,
-    keep: impl Fn(&K) -> Option<T> + Send + Sync,
+    state_sender: Sender<KindWatchState<T>>,
+    filter_map_object: impl Fn(&K) -> Option<T> + Send + Sync,
 ) where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
     T: Clone + PartialEq + Send + Sync,
@@ -94,7 +96,7 @@ pub(crate) async fn watch_kind<K, T>(
     let mut pause = RETRY_DELAYS.0;
     loop {
         // List again after each failure, because only a completed list shows that the watch has recovered.
-        if watch_until_failure(&api, &config, &observed, &keep).await {
+        if watch_until_failure(&api, &config, &state_sender, &filter_map_object).await {
             pause = RETRY_DELAYS.0;
         }
         sleep(pause).await;
@@ -106,8 +108,8 @@ pub(crate) async fn watch_kind<K, T>(
 pub(super) async fn watch_until_failure<K, T>(
     api: &Api<K>,
     config: &watcher::Config,
-    observed: &Sender<KindWatchState<T>>,
-    keep: &(impl Fn(&K) -> Option<T> + Sync),
+    state_sender: &Sender<KindWatchState<T>>,
+    filter_map_object: &(impl Fn(&K) -> Option<T> + Sync),
 ) -> bool
 where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
@@ -118,25 +120,25 @@ where
     while let Some(event) = events.next().await {
         match event {
             Err(error) => {
-                record_watch_failure(observed, api.resource_url(), &error);
+                record_watch_failure(state_sender, api.resource_url(), &error);
                 break;
             }
             Ok(Event::Init) => listing.clear(),
             Ok(Event::InitApply(object)) => {
-                listing.extend(keep(&object).map(|kept| (read_namespace_and_name(&object), kept)));
+                listing.extend(filter_map_object(&object).map(|kept| (read_namespace_and_name(&object), kept)));
             }
             Ok(Event::InitDone) => {
                 let objects = Some(Arc::new(std::mem::take(&mut listing)));
-                observed.send_replace(KindWatchState { objects, watch_error: None, refusal_status: None });
+                state_sender.send_replace(KindWatchState { objects, watch_error: None, refusal_status: None });
                 was_listed = true;
             }
             Ok(Event::Apply(object)) => {
-                let kept = keep(&object);
-                observed
+                let kept = filter_map_object(&object);
+                state_sender
                     .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), kept));
             }
             Ok(Event::Delete(object)) => {
-                observed
+                state_sender
                     .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), None));
             }
         }
@@ -149,7 +151,7 @@ fn read_namespace_and_name(object: &impl Resource) -> (String, String) {
 }
 
 /// Records a watch error and keeps the known objects. A 404 clears them instead, because the kind is not installed.
-fn record_watch_failure<T>(observed: &Sender<KindWatchState<T>>, resource_url: &str, error: &watcher::Error) {
+fn record_watch_failure<T>(state_sender: &Sender<KindWatchState<T>>, resource_url: &str, error: &watcher::Error) {
     let code = match error {
         watcher::Error::InitialListFailed(kube::Error::Api(status))
         | watcher::Error::WatchStartFailed(kube::Error::Api(status))
@@ -163,7 +165,7 @@ fn record_watch_failure<T>(observed: &Sender<KindWatchState<T>>, resource_url: &
         0 => Some(format!("{resource_url}: {}", ApiError::Unreachable)),
         code => Some(format!("{resource_url}: {}", ApiError::Answered(code))),
     };
-    observed.send_if_modified(|state| {
+    state_sender.send_if_modified(|state| {
         let is_absent = code == 404;
         let had_objects = state.objects.as_ref().is_none_or(|objects| !objects.is_empty());
         let refusal = Some(code).filter(|code| *code > 0);

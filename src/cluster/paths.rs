@@ -10,16 +10,16 @@ use crate::kubernetes::Kind;
 pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::request::Error>;
 
 /// Returns kube's request builder for the objects of `kind` in `namespace`, or in all namespaces if it is empty.
-/// Returns `None` if `version` or `namespace` is not a valid name. Secrets have no [`Kind`], so the path never leads to
-/// a Secret.
-pub(crate) fn build_collection_request(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
-    let is_version = version.split('/').count() <= 2 && version.split('/').all(is_object_name);
+/// Returns `None` if `api_version` or `namespace` is not a valid name. Secrets have no [`Kind`], so the path never
+/// leads to a Secret.
+pub(crate) fn build_collection_request(kind: &Kind, api_version: &str, namespace: &str) -> Option<Request> {
+    let is_version = api_version.split('/').count() <= 2 && api_version.split('/').all(is_object_name);
     let namespace = (!namespace.is_empty()).then_some(namespace);
     if !is_version || !namespace.is_none_or(is_object_name) {
         return None;
     }
-    let version: GroupVersion = version.parse().ok()?;
-    let resource = ApiResource::from_gvk_with_plural(&version.with_kind(kind.name), kind.plural);
+    let api_version: GroupVersion = api_version.parse().ok()?;
+    let resource = ApiResource::from_gvk_with_plural(&api_version.with_kind(kind.name), kind.plural);
     Some(Request::new(DynamicObject::url_path(&resource, namespace)))
 }
 

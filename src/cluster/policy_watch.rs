@@ -25,7 +25,8 @@ use super::status_writer::StatusWriter;
 use super::watched_object::WatchedObject;
 use crate::policy::{Labels, Policies};
 
-/// The time that the webhook waits at startup for the first lists. After that it starts with the built-in profile.
+/// The time that the webhook waits at startup for the first lists of policies, exceptions and namespaces. After that it
+/// starts with the built-in profile.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks for expired exceptions, whose status must be updated.
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);

@@ -25,7 +25,7 @@ struct ForwardedPort {
     stream: DuplexStream,
     /// The channel on which the node reports a failure; `None` once the channel has been read.
     error: Option<Pin<Box<dyn Future<Output = Option<String>> + Send>>>,
-    /// The handle of the forwarding task; `None` only during `drop`.
+    /// The handle of kube's port-forward task; `None` only while the connection is being dropped.
     forwarder: Option<Portforwarder>,
 }
 

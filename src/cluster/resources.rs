@@ -45,8 +45,8 @@ pub(crate) fn to_json_with_type_meta(object: &DynamicObject, resource: &ApiResou
     tree
 }
 
-/// Converts `object` to JSON without the metadata of unbounded size, for objects that stay cached as long as they
-/// exist.
+/// Converts `object` to JSON without its annotations, labels, finalizers, managed fields and owner references. Their
+/// size is unbounded, and the object stays cached as long as it exists.
 pub(super) fn to_json_without_bulky_metadata(object: &DynamicObject, resource: &ApiResource) -> Value {
     let metadata = ObjectMeta {
         annotations: None,

@@ -2,7 +2,7 @@
 //! and rules.
 
 /// The maximum number of rule and namespace pairs with a series of their own. Further findings are counted under
-/// [`overflow_metric_labels`].
+/// [`rule_and_namespace_labels_above_series_limit`].
 pub(crate) const MAX_SERIES: usize = 2000;
 
 /// Returns the labels `rule` and `namespace` for a finding that gets no series of its own. The namespace label is

@@ -20,7 +20,7 @@ use crate::kubernetes::ObjectRef;
 
 /// The timeout of one status patch.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The first and the longest pause before a failed write is retried.
+/// The initial and the maximum delay before a failed status patch is retried.
 const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
 
 /// The UID and the generation of an object, which identify it in the cache of written statuses.

@@ -75,7 +75,7 @@ impl ApiServerEndpoint {
     }
 
     fn build_tls_config(&self) -> Result<ClientConfig, ClientSetupError> {
-        // A caller of the library may not have chosen a provider.
+        // A program that uses this crate as a library may not have installed a rustls crypto provider.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let mut config = self.config.clone();
         let is_plain = config.cluster_url.scheme_str() == Some("http") && self.proxy.is_none();
@@ -128,7 +128,8 @@ fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxE
     format!("proxy {}: {cause}", proxy_address.trim_end_matches('/')).into()
 }
 
-/// Replaces authentication errors that would quote a secret, and TLS errors that a user could not act on.
+/// Replaces an authentication error that would quote a secret, and a certificate error with advice. Returns any other
+/// error unchanged.
 fn reword_tls_and_auth_errors(error: BoxError) -> BoxError {
     if let Some(advice) = trust::find_tls_error(&*error).and_then(trust::explain_certificate_error) {
         return advice.into();

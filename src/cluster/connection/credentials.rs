@@ -90,11 +90,11 @@ impl KubeCredentialSource {
 }
 
 fn parse_client_certificate(
-    origin: &'static str,
-    certificate: &[u8],
-    key: &[u8],
+    source_name_for_error: &'static str,
+    certificate_pem: &[u8],
+    key_pem: &[u8],
 ) -> Result<Arc<CertifiedKey>, ClientSetupError> {
-    trust::load_client_identity(certificate, key).map_err(|_| ClientSetupError::Identity(origin))
+    trust::load_client_identity(certificate_pem, key_pem).map_err(|_| ClientSetupError::Identity(source_name_for_error))
 }
 
 /// The output of a credential plugin.

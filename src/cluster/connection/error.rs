@@ -15,7 +15,7 @@ pub enum ConnectionError {
     File {
         /// The path of the kubeconfig.
         path: PathBuf,
-        /// The cause.
+        /// The error from reading or using the kubeconfig file.
         error: KubeconfigError,
     },
     /// The context can't be used.
@@ -23,7 +23,7 @@ pub enum ConnectionError {
     Context {
         /// The name of the context.
         context: String,
-        /// The cause.
+        /// The error from resolving the context in the kubeconfig.
         error: KubeconfigError,
     },
     /// The cluster or user of the kubeconfig can't be used.

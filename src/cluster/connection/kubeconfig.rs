@@ -155,7 +155,8 @@ fn read_ca_certificates(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, Clien
     Ok(Some(certificates))
 }
 
-/// Reads a kubeconfig field that is given inline as base64 (`FIELD-data`) or as the path of a file.
+/// Reads a kubeconfig field that is given inline as base64 (`FIELD-data`) or as the path of a file; `None` if neither
+/// is set.
 pub(super) fn read_base64_or_file(
     field: &'static str,
     base64_data: Option<&str>,

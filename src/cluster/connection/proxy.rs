@@ -13,8 +13,8 @@ pub(super) fn read_env_variable(name: &str) -> Option<String> {
     names.into_iter().find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
-/// Returns the proxy to use. The kubeconfig's `proxy-url` always applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless
-/// the server is on loopback or in `NO_PROXY`.
+/// Returns the proxy for the API server `server`; `None` for a direct connection. The kubeconfig's `proxy-url` always
+/// applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless the server is on loopback or in `NO_PROXY`.
 pub(super) fn choose_proxy(
     server: &Uri,
     proxy_url: Option<&str>,

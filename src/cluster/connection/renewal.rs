@@ -15,7 +15,8 @@ use super::error::ClientSetupError;
 
 /// Credentials count as expired this much early, so that they last through a request.
 const EXPIRY_MARGIN: SignedDuration = SignedDuration::from_secs(10);
-/// Refused credentials younger than this are not renewed, because a plugin would then prompt for each request.
+/// Credentials that get a 401 are renewed only once they are this old, because a credential plugin would otherwise
+/// prompt the user for each request.
 const MIN_AGE_FOR_RENEWAL: SignedDuration = SignedDuration::from_mins(1);
 
 /// Returns a client that obtains credentials now, and again when they expire or are refused.
@@ -36,8 +37,8 @@ pub(super) async fn build_credential_renewing_client(
     ))
 }
 
-/// A client with one set of credentials. Each login has its own client, because a new certificate needs new
-/// connections.
+/// A Kubernetes client with one set of credentials. Each renewal builds a new client, because a new certificate needs
+/// new connections.
 struct Login {
     client: Client,
     obtained: Timestamp,

@@ -49,7 +49,7 @@ impl IndexKey<'_> {
 pub(super) enum IndexKeys {
     /// The hashes of the keys, sorted for binary search.
     Listed(Box<[u64]>),
-    /// The object is too large to index, so it matches every query.
+    /// The object has too many keys, or could not be parsed, so it matches every index query.
     All,
 }
 

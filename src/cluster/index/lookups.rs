@@ -14,14 +14,14 @@ use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, js
 
 /// The maximum number of index matches of one kind that are fetched by name. For more, a list request is cheaper.
 const MAX_HITS: usize = 48;
-/// The number of objects that are fetched concurrently. It is small, because they are in memory before their size is
-/// checked.
+/// The number of objects that are fetched concurrently. It is small, because each object is in memory before its size
+/// is checked.
 const FETCH_BATCH_SIZE: usize = 4;
 /// The maximum memory, in bytes, for the fetched objects of one kind. A list request has the same limit.
 const MAX_BYTES: usize = 16 << 20;
 
-/// Serves a list look-up of workloads or Services with only the objects that are relevant to the object under review.
-/// The result may lack an object that was stored a moment ago.
+/// A `Lookups` wrapper that answers a list of workloads or Services with only those that the index relates to the
+/// object under review. The result may lack an object that was stored a moment ago.
 pub(crate) struct IndexedLookups {
     index: Arc<WorkloadIndex>,
     cluster: Arc<dyn Lookups>,
@@ -32,8 +32,12 @@ pub(crate) struct IndexedLookups {
 }
 
 impl IndexedLookups {
-    pub(crate) fn new(index: Arc<WorkloadIndex>, cluster: Arc<dyn Lookups>, object: Arc<Value>) -> Self {
-        Self { index, cluster, object, query: OnceCell::new() }
+    pub(crate) fn new(
+        index: Arc<WorkloadIndex>,
+        cluster_lookups: Arc<dyn Lookups>,
+        object_under_review: Arc<Value>,
+    ) -> Self {
+        Self { index, cluster: cluster_lookups, object: object_under_review, query: OnceCell::new() }
     }
 
     async fn build_index_query(&self, namespace: &str) -> Option<IndexQuery> {

@@ -32,38 +32,39 @@ const RECHECK_DELAY: Duration = Duration::from_mins(1);
 /// The maximum size of the JSON tree that is parsed to read an object's index keys, in bytes.
 const MAX_TREE_BYTES: usize = 2 << 20;
 
-/// Keeps the index keys in `observed` up to date, and never returns. `admitted` is notified when an object of the kind
-/// is admitted, which shows that the kind is installed.
+/// Watches `kind` forever, and publishes the index keys of its objects through `state_sender`. `object_admitted` is
+/// notified when an object of the kind is admitted, which shows that the kind is installed.
 pub(super) async fn watch_kind_and_update_index(
     client: Client,
     kind: &'static Kind,
-    observed: Sender<KindWatchState<IndexKeys>>,
-    admitted: Arc<Notify>,
+    state_sender: Sender<KindWatchState<IndexKeys>>,
+    object_admitted: Arc<Notify>,
 ) {
     let api: Api<RawObject> = Api::all_with(client.clone(), &api_resource_for_kind(kind));
     let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
     loop {
         if !is_kind_installed(&client, kind).await {
-            observed.send_replace(KindWatchState {
+            state_sender.send_replace(KindWatchState {
                 objects: Some(Arc::default()),
                 watch_error: None,
                 refusal_status: Some(404),
             });
             // Check again after the timeout, or as soon as an object of this kind is admitted.
-            let _ = timeout(RECHECK_DELAY, admitted.notified()).await;
+            let _ = timeout(RECHECK_DELAY, object_admitted.notified()).await;
             continue;
         }
-        let previous = observed.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: None });
+        let previous =
+            state_sender.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: None });
         if is_watch_forbidden(&client, kind).await {
             if !previous.is_forbidden() {
                 tracing::warn!(kind = kind.plural, "reviews list these objects, for want of the right to watch them");
             }
-            observed.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: Some(403) });
+            state_sender.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: Some(403) });
             sleep(RECHECK_DELAY).await;
             continue;
         }
         drop(previous);
-        watch_until_failure(&api, &config, &observed, &|WatchedObject(_, text)| read_index_keys(kind, text.get()))
+        watch_until_failure(&api, &config, &state_sender, &|WatchedObject(_, text)| read_index_keys(kind, text.get()))
             .await;
         sleep(RESTART_DELAY).await;
     }
@@ -85,7 +86,7 @@ fn read_index_keys(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
     }
 }
 
-/// Returns false only if API discovery shows that the cluster does not serve this optional kind.
+/// Returns false if `kind` is a custom resource that API discovery does not list. Returns true if discovery fails.
 async fn is_kind_installed(client: &Client, kind: &Kind) -> bool {
     if !kind.is_defined_by_crd() {
         return true;

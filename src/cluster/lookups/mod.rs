@@ -42,15 +42,15 @@ const FORBIDDEN: &str = "forbidden; deploy/manifests/rbac.yaml grants the right"
 
 type SeenObjects = Seen<Vec<Arc<Value>>>;
 
-/// Looks objects up through the API server, one request per object at a time.
+/// A `Lookups` implementation that reads from the API server. Concurrent identical look-ups share a request.
 #[derive(Clone)]
 pub struct ClusterLookups {
     client: BoundedLookupClient,
     quotas: Option<Arc<QuotaWatch>>,
     nodes: Option<Arc<NodeWatch>>,
     singleflight: Arc<Singleflight>,
-    /// The optional kinds that recently returned 404. Only the index reads this cache, so a denial can be rechecked
-    /// without it.
+    /// The custom resource kinds whose list recently returned 404. Only look-ups through the workload index use this
+    /// cache, so the webhook can bypass it when it rechecks a denial.
     pub(crate) missing_kinds: Arc<MissingKinds>,
 }
 
@@ -270,7 +270,8 @@ struct LookupRequest {
 }
 
 impl LookupRequest {
-    /// Returns true if a list item is kept: any item but a workload that is not Redis or lacks the name filter.
+    /// Returns false for a listed workload whose JSON does not mention Redis or lacks `name_filter`, and true for any
+    /// other list item.
     fn should_keep_list_item(&self, kind: &Kind, item_json: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
         !is_any_workload || may_run_redis(item_json) && item_json.contains(&self.name_filter)
@@ -313,7 +314,8 @@ impl Singleflight {
     }
 }
 
-/// A caller's registration in a `Singleflight` slot. Dropping the last one removes the slot, also on cancellation.
+/// A caller that waits for the shared result of a look-up. Dropping the last waiter, also on cancellation, removes the
+/// look-up from the `Singleflight`.
 struct Waiter<'a> {
     singleflight: &'a Singleflight,
     request: &'a LookupRequest,
@@ -330,9 +332,9 @@ impl Drop for Waiter<'_> {
 }
 
 /// Sets an object's `apiVersion` and `kind`. A metadata-only response has those of `PartialObjectMetadata` instead.
-fn set_version_and_kind(mut object: Value, version: &str, kind: &str) -> Value {
+fn set_version_and_kind(mut object: Value, api_version: &str, kind: &str) -> Value {
     if let Some(fields) = object.as_object_mut() {
-        fields.insert("apiVersion".to_owned(), version.into());
+        fields.insert("apiVersion".to_owned(), api_version.into());
         fields.insert("kind".to_owned(), kind.into());
     }
     object
