@@ -22,7 +22,7 @@ pub(crate) struct TargetServer<'a> {
 pub(crate) struct DirectiveAnswer {
     /// The directive as the newest accepting release parses it; `None` if no release accepts it.
     pub(crate) accepted: Option<AcceptedDirective>,
-    /// The error to report if a release refuses the directive.
+    /// The error to report because a possible release refuses the directive; `None` if there is nothing to report.
     pub(crate) refused: Option<DirectiveError>,
     /// True if all releases in `versions.txt` refuse the directive, but a newer release may accept it.
     pub(crate) needs_newer_release: bool,
@@ -34,7 +34,7 @@ pub(crate) enum AcceptedDirective {
     BuiltIn(&'static DirectiveSpec, Vec<Vec<u8>>),
     /// A directive of a Redis module.
     OfModule(Vec<Vec<u8>>),
-    /// A directive that was added by a release that `versions.txt` lacks, under its canonical name.
+    /// A directive that only releases missing from `versions.txt` accept, with its canonical name and its value.
     Added(&'static str, Vec<Vec<u8>>),
     /// A directive that the server accepts and ignores.
     Ignored,
@@ -51,8 +51,8 @@ impl DirectiveAnswer {
         self.needs_newer_release = true;
     }
 
-    /// Accepts the directive if the server's version has `addition`. Otherwise the error lists the releases that have
-    /// it.
+    /// Accepts the directive if the server's version certainly supports `addition`. Otherwise rewrites the error to
+    /// name the releases that do.
     fn accept_if_server_has_addition(&mut self, server: &Server, addition: &DirectiveAddition, words: Vec<Vec<u8>>) {
         if server.has_directive_addition(addition) {
             self.accepted = Some(AcceptedDirective::Added(addition.name, words));
@@ -114,26 +114,30 @@ impl TargetServer<'_> {
     fn check_unknown_directive(
         &self,
         name: &str,
-        words: Vec<Vec<u8>>,
-        unaware_releases: ReleaseSet,
+        value_words: Vec<Vec<u8>>,
+        releases_lacking_directive: ReleaseSet,
         answers: &mut ReleaseAnswers,
     ) {
         // A Sentinel loads no modules, and ignores a directive that may belong to a module.
-        let ignoring = unaware_releases.intersection(ReleaseSet::matching(|release| {
+        let ignoring = releases_lacking_directive.intersection(ReleaseSet::matching(|release| {
             self.is_sentinel && release.modules == ModuleDirectiveNames::Any
         }));
-        let refusing = if words.is_empty() { unaware_releases } else { unaware_releases.difference(ignoring) };
-        if refusing != unaware_releases {
+        let refusing = if value_words.is_empty() {
+            releases_lacking_directive
+        } else {
+            releases_lacking_directive.difference(ignoring)
+        };
+        if refusing != releases_lacking_directive {
             answers.add_answer(ignoring, Ok(AcceptedDirective::Ignored));
         }
         if refusing.is_empty() {
             return;
         }
-        let module = if words.is_empty() { None } else { self.server.classify_module_directive(refusing, name) };
+        let module = if value_words.is_empty() { None } else { self.server.classify_module_directive(refusing, name) };
         let is_dotted = name.contains('.');
         let answer = match module {
-            Some(ModuleDirective::Bundled) => Ok(AcceptedDirective::OfModule(words)),
-            Some(ModuleDirective::Possible) if is_dotted => Ok(AcceptedDirective::OfModule(words)),
+            Some(ModuleDirective::Bundled) => Ok(AcceptedDirective::OfModule(value_words)),
+            Some(ModuleDirective::Possible) if is_dotted => Ok(AcceptedDirective::OfModule(value_words)),
             Some(ModuleDirective::Possible) => Err(self.unknown_directive_error("; a module may know it", false)),
             None if name.contains('=') => Err(equals_sign_in_name_error()),
             None => Err(self.unknown_directive_error("", true)),
@@ -153,29 +157,29 @@ fn equals_sign_in_name_error() -> DirectiveError {
     DirectiveError { kind: ProblemKind::UnknownDirective, message, certain: true }
 }
 
-/// Validates the value `words` and returns its words. If the directive takes several words and gets only one, that word
-/// is split with `split_quotes`, unless that is `None`.
+/// Validates `value_words` and returns them. If the directive takes several words and gets only one, that word is first
+/// split using the quote syntax `split_quotes`, unless that is `None`.
 fn parse_directive_value(
     directive: &DirectiveSpec,
-    words: &[Vec<u8>],
+    value_words: &[Vec<u8>],
     split_quotes: Option<QuoteSyntax>,
 ) -> Result<Vec<Vec<u8>>, DirectiveError> {
     let is_multi = directive.kind.takes_multiple_words();
-    if !is_multi && words.len() != 1 {
-        return Err(DirectiveError::wrong_argument_count(explain_wrong_word_count(words)));
+    if !is_multi && value_words.len() != 1 {
+        return Err(DirectiveError::wrong_argument_count(explain_wrong_word_count(value_words)));
     }
-    let mut words = words.to_vec();
+    let mut value_words = value_words.to_vec();
     if is_multi
         && let Some(quotes) = split_quotes
-        && let [word] = words.as_slice()
+        && let [word] = value_words.as_slice()
         && !word.is_empty()
     {
-        words = split_line_with_quote_syntax(word, quotes)
+        value_words = split_line_with_quote_syntax(word, quotes)
             .map_err(|_| DirectiveError::wrong_argument_count("unbalanced quotes in its value"))?;
     }
-    value::validate_directive_value(&directive.kind, &words)
+    value::validate_directive_value(&directive.kind, &value_words)
         .map_err(|error| DirectiveError::invalid_value(error.to_string()))?;
-    Ok(words)
+    Ok(value_words)
 }
 
 /// Returns the message for a directive that takes one word but got none or several. The message quotes no word, because
@@ -193,7 +197,7 @@ fn explain_wrong_word_count(words: &[Vec<u8>]) -> &'static str {
     }
 }
 
-/// An accumulator for the answers of all releases to one directive.
+/// An accumulator for the results of checking one directive against each possible release.
 #[derive(Default)]
 struct ReleaseAnswers {
     newest_accepting: Option<(ReleaseSet, AcceptedDirective)>,
@@ -205,15 +209,15 @@ struct ReleaseAnswers {
 }
 
 impl ReleaseAnswers {
-    fn add_answer(&mut self, group: ReleaseSet, answer: Result<AcceptedDirective, DirectiveError>) {
+    fn add_answer(&mut self, releases: ReleaseSet, answer: Result<AcceptedDirective, DirectiveError>) {
         match answer {
             Ok(accepted) => {
-                self.all_accepting = self.all_accepting.union(group);
-                keep_value_of_newer_releases(&mut self.newest_accepting, group, accepted);
+                self.all_accepting = self.all_accepting.union(releases);
+                keep_value_of_newer_releases(&mut self.newest_accepting, releases, accepted);
             }
             Err(refused) => {
                 self.is_uncertain |= !refused.certain;
-                keep_value_of_newer_releases(&mut self.newest_refusing, group, refused);
+                keep_value_of_newer_releases(&mut self.newest_refusing, releases, refused);
             }
         }
     }
@@ -249,8 +253,8 @@ impl ReleaseAnswers {
     }
 }
 
-fn keep_value_of_newer_releases<T>(kept: &mut Option<(ReleaseSet, T)>, group: ReleaseSet, value: T) {
-    if kept.as_ref().is_none_or(|(releases, _)| group.is_newer_than(*releases)) {
-        *kept = Some((group, value));
+fn keep_value_of_newer_releases<T>(newest_so_far: &mut Option<(ReleaseSet, T)>, new_releases: ReleaseSet, value: T) {
+    if newest_so_far.as_ref().is_none_or(|(releases, _)| new_releases.is_newer_than(*releases)) {
+        *newest_so_far = Some((new_releases, value));
     }
 }

@@ -94,7 +94,8 @@ pub(crate) fn has_unknown_acl_category(rule: &[u8]) -> bool {
     name.is_some_and(|name| !CATEGORIES.iter().any(|category| category.as_bytes().eq_ignore_ascii_case(name)))
 }
 
-/// Returns true for `alldbs`, `resetdbs` and a list such as `db=0,1`.
+/// Returns true for an ACL rule that grants or revokes access to databases: `alldbs`, `resetdbs` or a list such as
+/// `db=0,1`.
 fn is_database_rule(rule: &[u8]) -> bool {
     let rule = rule.to_ascii_lowercase();
     let Some(numbers) = rule.strip_prefix(b"db=") else { return rule == b"alldbs" || rule == b"resetdbs" };

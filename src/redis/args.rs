@@ -6,13 +6,13 @@ use super::versions::{OptionSyntax, ReleaseSet};
 /// The command line of a server, split into the configuration file and the options.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct ParsedCommandLine {
-    /// The path of the configuration file, if the first argument is not an option.
+    /// The path of the configuration file; `None` if there is no argument, or the first is an option.
     pub(crate) file: Option<Vec<u8>>,
     /// True if the server also reads configuration from standard input.
     pub(crate) reads_stdin: bool,
     /// The options in redis.conf syntax, one a line, as the server converts them.
     pub(crate) options: Vec<u8>,
-    /// For each line of `options`, the index of the argument that starts the line.
+    /// For each redis.conf line that the options are converted to, the index of the argument that starts the line.
     pub(crate) line_start_indexes: Vec<usize>,
     /// True if the server only prints something and exits, as with `--version` or `--help`.
     pub(crate) exits: bool,

@@ -6,7 +6,7 @@ use super::loaded::Problem;
 const MAX_BYTES: usize = 2 << 20;
 /// The maximum number of file reads for one configuration. A file counts each time it is included.
 const MAX_FILES: usize = 256;
-/// The maximum number of problems that are kept. Further problems are mostly repetitions.
+/// The maximum number of problems that are kept for one Redis configuration. Further problems are mostly repetitions.
 const MAX_PROBLEMS: usize = 100;
 /// The depth at which nested includes count as a cycle. A real server overflows its stack much later.
 pub(super) const MAX_INCLUDE_DEPTH: usize = 64;

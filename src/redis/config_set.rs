@@ -63,7 +63,7 @@ pub(crate) enum ConfigSetReply {
     Accepted(Vec<String>),
     /// Every version that the server may be refuses the command. The reason quotes neither the name nor the value.
     Refused(&'static str),
-    /// The answer depends on the version, or on a module.
+    /// The reply to `CONFIG SET` can't be predicted, because it depends on the version or on a module.
     Unsure,
 }
 

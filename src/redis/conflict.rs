@@ -15,7 +15,7 @@ pub(crate) struct DirectiveConflict<'a> {
     /// The description of the conflict, which follows the directive's name in a message.
     pub(crate) reason: &'static str,
     pub(crate) advice: &'static str,
-    /// True if the lines could work together, so that a newer release may allow them.
+    /// True if the conflicting directives could in principle work together, so that a newer release may allow them.
     pub(crate) newer_release_may_allow: bool,
 }
 
@@ -42,7 +42,7 @@ fn conflict_at_directive<'a>(
     Some(DirectiveConflict { line: loaded.last(directive)?, reason, advice, newer_release_may_allow: false })
 }
 
-/// Returns the first word of the last line that sets `directive`; empty if no line sets it.
+/// Returns the first argument of the last line that sets `directive`; empty if no line sets it.
 pub(super) fn first_word_of_directive<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
     loaded.last(directive).and_then(|applied| applied.words.first()).map_or(&[], Word::bytes)
 }

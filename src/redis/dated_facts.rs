@@ -39,7 +39,8 @@ pub(crate) struct Flaw {
     pub(crate) first: Option<Version>,
     #[serde(default)]
     pub(crate) cluster_only: bool,
-    /// The ruleset version that added this vulnerability, if it was added after the rule that reports it.
+    /// The ruleset version from which this vulnerability is reported; `None` if it is as old as the rule that reports
+    /// it.
     pub(crate) since: Option<String>,
 }
 
@@ -56,10 +57,10 @@ pub(crate) struct GoneFolder {
     pub(crate) prefix: String,
     pub(crate) registry: String,
     pub(crate) when: String,
-    /// True if only the tags with a version are gone.
+    /// True if the registry still serves the tag `latest`, and has removed only the tags with a version.
     #[serde(default)]
     pub(crate) keeps_latest: bool,
-    /// The ruleset version that added this entry, if it was added after the rule that reports it.
+    /// The ruleset version from which these removed images are reported; `None` if the entry is as old as its rule.
     pub(crate) since: Option<String>,
 }
 
@@ -102,11 +103,12 @@ impl Flaw {
 }
 
 impl DatedFacts {
-    /// Returns the release to recommend instead of `fixed`: `fixed` itself, or a later patch of the same minor version.
-    pub(crate) fn recommended_patch_release(&self, product: Product, fixed: Version) -> Version {
-        let [major, minor, _] = fixed;
+    /// Returns the release to recommend for a vulnerability: `first_fixed`, or a later advised patch of the same minor
+    /// version.
+    pub(crate) fn recommended_patch_release(&self, product: Product, first_fixed: Version) -> Version {
+        let [major, minor, _] = first_fixed;
         let advised = self.advised.iter().flat_map(|releases| releases.versions_for(product)).copied();
-        advised.filter(|release| release.starts_with(&[major, minor])).fold(fixed, Version::max)
+        advised.filter(|release| release.starts_with(&[major, minor])).fold(first_fixed, Version::max)
     }
 
     pub(crate) fn is_release_withdrawn(&self, product: Product, release: Version) -> bool {
@@ -136,7 +138,8 @@ impl DatedFacts {
     }
 }
 
-/// Returns the product and the version in the tag of an official image. A release candidate counts as its release.
+/// Returns the product and the version in the tag of an official image; `None` for any other image, a digest or a tag
+/// without a version. A release candidate counts as its release.
 pub(crate) fn parse_official_image_version(image: &str) -> Option<(Product, TagVersion)> {
     if !is_official_image(image) || image.contains('@') {
         return None;

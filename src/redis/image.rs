@@ -43,7 +43,7 @@ enum ImagePublisher {
     Official,
     /// A third party, such as Bitnami, whose tags are the server's versions.
     Packager,
-    /// Redis Stack or the Valkey bundle, whose tags start with the server's major and minor version.
+    /// The image is Redis Stack or the Valkey bundle, whose tags start with the server's major and minor version.
     Bundle,
     /// Any other publisher. An image built on `redis:7.2.4` may keep that tag, and may contain its own configuration.
     Private,
@@ -56,7 +56,7 @@ impl Server {
         Self::from_image_with_known_releases(image, ReleaseSet::all())
     }
 
-    /// Works like [`Self::of_image`], but as if `versions.txt` listed only the releases `known`.
+    /// Infers the server from an image's name and tag, as if `versions.txt` listed only the releases `known`.
     pub(super) fn from_image_with_known_releases(image: &str, known: ReleaseSet) -> Self {
         let image = parse_image_reference(image);
         let Some((product, maker)) =
@@ -178,9 +178,9 @@ fn identify_product_and_publisher(image: &ImageReference) -> Option<(Product, Im
     Some((product, maker))
 }
 
-fn is_official_repository(image: &ImageReference, last_folder: Option<&str>) -> bool {
+fn is_official_repository(image: &ImageReference, registry_namespace: Option<&str>) -> bool {
     let is_hub = image.host.is_none_or(|host| DOCKER_HUB_NAMES.contains(&host));
-    match (image.name, last_folder) {
+    match (image.name, registry_namespace) {
         ("redis" | "valkey", None) => is_hub,
         ("redis", Some(folder)) => DOCKER_HUB_NAMES.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
         ("valkey", Some(folder)) => VALKEY_FOLDERS.contains(&folder),

@@ -10,7 +10,8 @@ pub(super) fn truncate_directive_name_for_message(name: &str) -> String {
     if shown.is_empty() { "a line".to_owned() } else { shown }
 }
 
-/// Describes the first character of `line` that is invisible or only looks like a space, dash or quote.
+/// Describes the first character of `line` that is invisible or only looks like a space, dash or quote; `None` if there
+/// is none.
 pub(super) fn describe_first_confusable_character(line: &[u8]) -> Option<String> {
     String::from_utf8_lossy(line).chars().find_map(|letter| {
         describe_confusable_character(letter).map(|name| format!("{name} (U+{:04X})", u32::from(letter)))

@@ -29,28 +29,30 @@ pub(crate) enum ValueKind {
     FileName,
     /// A file name without a slash, which must not be empty.
     NonEmptyFileName,
-    /// A folder that must exist.
+    /// The path of a directory that must exist.
     Dir,
-    /// Any number of words.
+    /// A value of any number of words, including none.
     Words,
-    /// One word or more.
+    /// A value of at least one word.
     SomeWords,
     /// The save points of `save`: pairs of seconds and changes, or an empty value.
     Save,
     /// The value of `save` before Redis 7.0: one pair of seconds and changes. Any other number of words is silently
     /// ignored.
     LaxSave,
-    /// One or more groups of client class, hard limit, soft limit and seconds.
+    /// The value of `client-output-buffer-limit`: one or more groups of client class, hard limit, soft limit and
+    /// seconds.
     OutputBuffer,
-    /// One group of client class, hard limit, soft limit and seconds, in which an invalid size is read as 0.
+    /// The value of `client-output-buffer-limit` before Redis 7.0: one group of client class, hard limit, soft limit
+    /// and seconds, in which an invalid size is read as 0.
     LaxOutputBuffer,
-    /// Three numbers from -2000 to 2000.
+    /// The value of `oom-score-adj-values`: three numbers from -2000 to 2000.
     OomScores,
     /// The classes of keyspace events, as a word made of the given letters.
     Events(&'static str),
-    /// Host and port, or `no one`.
+    /// The value of `replicaof`: a host and a port, or `no one`.
     Replicaof,
-    /// Numbers from 0 to 100.
+    /// A list of percentiles, each a number from 0 to 100.
     Percentiles,
     /// A template for the process title, with `{name}` variables.
     Template,

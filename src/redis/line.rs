@@ -48,7 +48,7 @@ fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
 
-/// Returns true if `byte` ends an unquoted word. Unlike [`is_space`], this excludes vertical tab and form feed.
+/// Returns true if `byte` ends an unquoted word. Unlike in C's `isspace`, this excludes vertical tab and form feed.
 fn ends_unquoted_word(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
@@ -82,8 +82,8 @@ fn read_word(text: &[u8], quotes: QuoteSyntax) -> Result<(Vec<u8>, &[u8]), Unbal
     }
 }
 
-fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
-    let mut rest = text;
+fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+    let mut rest = text_after_opening_quote;
     loop {
         rest = match rest {
             [] => return Err(Unbalanced),
@@ -111,8 +111,8 @@ fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a
     }
 }
 
-fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
-    let mut rest = text;
+fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+    let mut rest = text_after_opening_quote;
     loop {
         rest = match rest {
             [] => return Err(Unbalanced),
@@ -129,10 +129,10 @@ fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a
     }
 }
 
-/// Returns true if the word ends at the closing quote that precedes `after`. Fails if text follows and `quotes` forbids
-/// that.
-fn word_ends_after_quote(after: &[u8], quotes: QuoteSyntax) -> Result<bool, Unbalanced> {
-    match (after.first(), quotes) {
+/// Returns true if the word ends at the closing quote that precedes `text_after_quote`. Fails if text follows directly
+/// and `quotes` forbids that.
+fn word_ends_after_quote(text_after_quote: &[u8], quotes: QuoteSyntax) -> Result<bool, Unbalanced> {
+    match (text_after_quote.first(), quotes) {
         (None, _) => Ok(true),
         (Some(byte), QuoteSyntax::Closed) if is_space(*byte) => Ok(true),
         (Some(_), QuoteSyntax::Closed) => Err(Unbalanced),

@@ -37,13 +37,14 @@ pub fn load(start: &Start) -> Loaded {
     load_config_with_details(start).loaded
 }
 
-/// The result of [`load`], with details for which the public type `Loaded` has no fields.
+/// A loaded Redis configuration, with two results for which the public type `Loaded` has no fields.
 #[derive(Default)]
 pub(crate) struct LoadOutcome {
     pub(crate) loaded: Loaded,
     /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
-    /// The path in the first `dir` directive whose directory does not exist, and the origin of that directive.
+    /// The path in the first `dir` directive whose directory does not exist, and that directive's origin; `None` if
+    /// there is no such directive.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
@@ -85,22 +86,22 @@ fn mark_problems_uncertain_unless_all_releases_fail(
     newest
 }
 
-fn load_config_for_command_line(start: &Start, reading: &CommandLineForReleases) -> LoadOutcome {
-    let command_line = &reading.arguments;
+fn load_config_for_command_line(start: &Start, parsed: &CommandLineForReleases) -> LoadOutcome {
+    let command_line = &parsed.arguments;
     let is_sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
         || start.argv0.contains("keydb-sentinel")
         || start.args.iter().any(|argument| argument == b"--sentinel");
     let mut loader = ConfigLoader {
         files: start.files,
-        target: TargetServer { server: start.server, releases: reading.releases, is_sentinel },
+        target: TargetServer { server: start.server, releases: parsed.releases, is_sentinel },
         directory: start.working_dir.to_owned(),
         loaded: Loaded {
             mode: if is_sentinel { Mode::Sentinel } else { Mode::Server },
             exits: command_line.exits,
             ..Loaded::default()
         },
-        users: AclUsers::for_releases(reading.releases),
+        users: AclUsers::for_releases(parsed.releases),
         commands: CommandNames::default(),
         unresolved_host_problems: Vec::new(),
         budget: ConfigReadBudget::default(),
@@ -166,25 +167,27 @@ impl ConfigLoader<'_> {
     }
 
     /// Appends the content of the file `name` to `text`. If `name` is a glob pattern, appends all matching files.
-    fn append_file_or_glob(&mut self, text: &mut JoinedConfigText, name: &str, origin: Option<&Origin>) {
+    fn append_file_or_glob(&mut self, text: &mut JoinedConfigText, name: &str, include_origin: Option<&Origin>) {
         let path = self.to_absolute_path(name);
-        if name.is_empty() && origin.is_some() {
-            self.record_problem(Stage::Open, ProblemKind::File, origin.cloned(), "an include names no file");
+        if name.is_empty() && include_origin.is_some() {
+            self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), "an include names no file");
         } else if name.contains(['*', '?', '[']) && self.target.releases.any(|release| release.supports_include_globs) {
-            for path in self.expand_glob(&path, origin) {
-                self.append_file_content(text, &path, origin);
+            for path in self.expand_glob(&path, include_origin) {
+                self.append_file_content(text, &path, include_origin);
             }
         } else {
-            self.append_file_content(text, &path, origin);
+            self.append_file_content(text, &path, include_origin);
         }
     }
 
-    fn append_file_content(&mut self, text: &mut JoinedConfigText, path: &str, origin: Option<&Origin>) {
+    fn append_file_content(&mut self, text: &mut JoinedConfigText, path: &str, include_origin: Option<&Origin>) {
         let seen = self.files.read(path);
         let bytes = if let FileSeen::Text(content) = &seen { content.len() } else { 0 };
         match self.budget.charge_file(bytes) {
             Ok(()) => self.loaded.files.push(path.to_owned()),
-            Err(BudgetExceeded::FirstTime) => return self.record_unreadable(path, UnseenPart::MoreFiles, origin),
+            Err(BudgetExceeded::FirstTime) => {
+                return self.record_unreadable(path, UnseenPart::MoreFiles, include_origin);
+            }
             Err(BudgetExceeded::Again) => return,
         }
         match seen {
@@ -192,20 +195,20 @@ impl ConfigLoader<'_> {
             FileSeen::Folder => text.append_source(ConfigTextSource::File(path.into()), b""),
             FileSeen::Missing => {
                 let message = format!("can't open {path}: there is no such file");
-                self.record_problem(Stage::Open, ProblemKind::File, origin.cloned(), &message);
+                self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), &message);
             }
-            FileSeen::Unknown => self.record_unreadable(path, UnseenPart::File, origin),
+            FileSeen::Unknown => self.record_unreadable(path, UnseenPart::File, include_origin),
         }
     }
 
-    fn record_unreadable(&mut self, path: &str, part: UnseenPart, origin: Option<&Origin>) {
+    fn record_unreadable(&mut self, path: &str, part: UnseenPart, include_origin: Option<&Origin>) {
         let applied = self.loaded.applied.len();
-        let origin = origin.cloned();
-        self.loaded.unseen.push(Unseen { path: path.to_owned(), what: part, origin, applied });
+        let include_origin = include_origin.cloned();
+        self.loaded.unseen.push(Unseen { path: path.to_owned(), what: part, origin: include_origin, applied });
     }
 
     /// Returns the paths of the files that match the glob `pattern`, sorted bytewise.
-    fn expand_glob(&mut self, pattern: &str, origin: Option<&Origin>) -> Vec<String> {
+    fn expand_glob(&mut self, pattern: &str, include_origin: Option<&Origin>) -> Vec<String> {
         let mut paths = vec![String::new()];
         for segment in pattern.split('/').filter(|segment| !segment.is_empty()) {
             if !segment.contains(['*', '?', '[']) {
@@ -226,7 +229,7 @@ impl ConfigLoader<'_> {
                         let matching_names = names.iter().filter(|name| matches_path_segment(segment, name));
                         next_paths.extend(matching_names.map(|name| format!("{folder}/{name}")));
                     }
-                    None => self.record_unreadable(&folder, UnseenPart::Names, origin),
+                    None => self.record_unreadable(&folder, UnseenPart::Names, include_origin),
                 }
             }
             paths = next_paths;
@@ -258,7 +261,8 @@ impl ConfigLoader<'_> {
         }
     }
 
-    /// Returns the first argument of the last directive `name`, in lower case.
+    /// Returns the first argument of the last line that sets the directive `name`, in lower case; `None` if no line
+    /// does.
     fn first_word_of_directive(&self, name: &str) -> Option<Vec<u8>> {
         Some(self.loaded.last(name)?.words.first()?.bytes().to_ascii_lowercase())
     }

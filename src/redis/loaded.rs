@@ -65,9 +65,9 @@ pub struct Loaded {
     pub problems: Vec<Problem>,
     /// The parts of the configuration that could not be read.
     pub unseen: Vec<Unseen>,
-    /// The files that were read, in the order in which they were opened.
+    /// The paths of the configuration files that were read, in the order in which they were opened.
     pub files: Vec<String>,
-    /// The working directory, if a `dir` directive sets it.
+    /// The server's working directory from a `dir` directive; `None` if no directive sets it.
     pub directory: Option<String>,
     /// True if every possible version parses an option appended to the command line as a new directive.
     pub takes_options: bool,
@@ -103,12 +103,12 @@ pub enum Origin {
     File {
         /// The absolute path of the file.
         path: Arc<str>,
-        /// The line number, starting at 1.
+        /// The line number in the configuration file, starting at 1.
         line: u32,
     },
     /// A line of standard input.
     Stdin {
-        /// The line number, starting at 1.
+        /// The line number in standard input, starting at 1.
         line: u32,
     },
     /// An option on the command line.
@@ -130,9 +130,9 @@ pub struct Problem {
     /// The line number that the server prints. The lines of standard input and the options are numbered after the
     /// file's lines.
     pub line: Option<u32>,
-    /// The column of the value, starting at 1.
+    /// The column of the error in its line, starting at 1: that of the value for an invalid value. `None` if unknown.
     pub column: Option<u32>,
-    /// The name of the faulty directive.
+    /// The name of the faulty directive; `None` if the problem is not tied to a directive's name.
     pub directive: Option<String>,
     /// Plimsoll's description of the error, which never contains a secret value.
     pub message: String,
@@ -147,7 +147,7 @@ pub struct Problem {
 pub enum Stage {
     /// The server refuses the syntax or a value while it parses the configuration.
     Config,
-    /// A configuration file could not be read.
+    /// The server exits because it can't open a configuration file.
     Open,
     /// The server exits after it has parsed the whole configuration.
     Start,
@@ -175,7 +175,7 @@ pub enum ProblemKind {
 /// A part of the configuration that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unseen {
-    /// The path of the file or folder.
+    /// The path of the unreadable file or folder; `-` for standard input, and empty if the part has no path.
     pub path: String,
     /// The kind of input that could not be read.
     pub what: UnseenPart,
@@ -189,17 +189,17 @@ pub struct Unseen {
 /// The kind of configuration input that could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnseenPart {
-    /// The content of a file. The implementor of [`Files`] has the reason.
+    /// The content of a file is unknown. The implementor of [`Files`] has the reason.
     File,
-    /// Standard input.
+    /// The content of the server's standard input is unknown.
     Input,
-    /// The entries of a directory that a glob pattern must be matched against.
+    /// The entries of a directory are unknown, so the glob pattern of an `include` can't be expanded.
     Names,
     /// An `include` or a whole line with a placeholder that is filled in later.
     Include,
-    /// The files after the limit on the number or total size of files was reached.
+    /// The remaining files were skipped, because the limit on the number or total size of files was reached.
     MoreFiles,
-    /// The lines after the budget for directives was exhausted.
+    /// The remaining lines were skipped, because the memory budget for directives was exhausted.
     MoreLines,
 }
 

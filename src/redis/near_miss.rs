@@ -4,7 +4,8 @@ use super::versions::{all_directive_specs, is_directive};
 
 /// The length from which a directive's name is matched with two typos. A shorter name is matched with one typo.
 const LONG_NAME: usize = 10;
-/// The length up to which two changed letters count as a different word, and not as typos.
+/// The length up to which a hyphen-separated word of a directive's name counts as a different word, and not as a typo,
+/// if two of its letters differ.
 const SHORT_WORD: usize = 4;
 
 /// Returns the directive of which the lower-case `name` is a misspelling; `None` if `name` is valid or has no close

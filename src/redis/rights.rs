@@ -89,7 +89,8 @@ pub(crate) fn find_acl_denial(
         .then_some(AclDenial::Channel)
 }
 
-/// Returns the ACL rules in lower case and without passwords; `None` if a rule is a selector or has a placeholder.
+/// Returns the ACL rules in lower case, omitting the password rules; `None` if a rule is a selector or has a
+/// placeholder.
 fn parse_acl_rules_without_passwords(words: &[Word]) -> Option<Vec<String>> {
     let mut rules = Vec::new();
     for word in words.iter().map(Word::bytes) {
@@ -103,7 +104,7 @@ fn parse_acl_rules_without_passwords(words: &[Word]) -> Option<Vec<String>> {
     Some(rules)
 }
 
-fn acl_rules_allow_command(rules: &[String], command: &str, categories: &[&str]) -> bool {
+fn acl_rules_allow_command(rules: &[String], command: &str, command_categories: &[&str]) -> bool {
     let mut is_allowed = false;
     for rule in rules {
         match (rule.as_str(), rule.split_at_checked(1)) {
@@ -112,7 +113,7 @@ fn acl_rules_allow_command(rules: &[String], command: &str, categories: &[&str])
             // `+info|server` allows only some calls, which may be the ones that matter.
             (_, Some(("+", target))) if target.split('|').next() == Some(command) => is_allowed = true,
             (_, Some((sign @ ("+" | "-"), target)))
-                if target == command || target == "@all" || categories.contains(&target) =>
+                if target == command || target == "@all" || command_categories.contains(&target) =>
             {
                 is_allowed = sign == "+";
             }
@@ -122,12 +123,12 @@ fn acl_rules_allow_command(rules: &[String], command: &str, categories: &[&str])
     is_allowed
 }
 
-fn may_use_sentinel_hello_channel(rules: &[String], by_default: bool) -> bool {
-    let mut may_use = by_default;
-    for rule in rules {
+fn may_use_sentinel_hello_channel(acl_rules: &[String], has_channels_by_default: bool) -> bool {
+    let mut may_use = has_channels_by_default;
+    for rule in acl_rules {
         match rule.as_str() {
             "resetchannels" => may_use = false,
-            "reset" => may_use = by_default,
+            "reset" => may_use = has_channels_by_default,
             "allchannels" => may_use = true,
             pattern => {
                 let Some(pattern) = pattern.strip_prefix('&') else { continue };

@@ -9,10 +9,11 @@ use super::versions::{KnownRelease, ModuleDirectiveNames, OptionSyntax, Product,
 pub struct Server {
     /// The releases that the server may be.
     pub(crate) releases: ReleaseSet,
-    /// The possible releases with the tag's minor version, such as 8.6.3 for the tag 8.6.0. A directive that one of
+    /// The known releases with the image tag's minor version, such as 8.6.3 for the tag 8.6.0. A directive that one of
     /// them accepts is not reported.
     pub(crate) same_minor_releases: ReleaseSet,
-    /// For a major tag such as `7`, the last patch of each minor version. The tag no longer points to earlier patches.
+    /// For a major tag such as `7`, the last known patch of each minor version, because the tag no longer points to
+    /// earlier patches. Empty for any other tag.
     pub(crate) last_patches: ReleaseSet,
     pub(crate) knowledge: VersionKnowledge,
     /// True if `versions.txt` lists every release that the server may be. Any other release may accept more directives
@@ -169,13 +170,19 @@ impl Server {
         self.name.as_deref().unwrap_or("any version that is known")
     }
 
-    /// Checks whether the directive `name`, which `releases` do not know, may belong to a module; `None` if it cannot.
-    pub(crate) fn classify_module_directive(&self, releases: ReleaseSet, name: &str) -> Option<ModuleDirective> {
+    /// Returns how likely the directive `name`, which `releases_lacking_it` do not know, is to belong to a module;
+    /// `None` if it cannot.
+    pub(crate) fn classify_module_directive(
+        &self,
+        releases_lacking_it: ReleaseSet,
+        name: &str,
+    ) -> Option<ModuleDirective> {
         if name.contains([':', '=']) {
             return None; // No module may register such a name.
         }
-        let some_release_allows =
-            |names| !releases.intersection(ReleaseSet::matching(|release| release.modules == names)).is_empty();
+        let some_release_allows = |names| {
+            !releases_lacking_it.intersection(ReleaseSet::matching(|release| release.modules == names)).is_empty()
+        };
         if name.contains('.') {
             return (some_release_allows(ModuleDirectiveNames::Any)
                 || some_release_allows(ModuleDirectiveNames::Dotted))

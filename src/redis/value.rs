@@ -45,11 +45,11 @@ pub(crate) fn validate_directive_value(kind: &ValueKind, words: &[Vec<u8>]) -> R
     }
 }
 
-fn validate_one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
-    if names.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word)) {
+fn validate_one_of(word: &[u8], choices: &[&str]) -> Result<(), ValueError> {
+    if choices.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word)) {
         return Ok(());
     }
-    Err(ValueError::new(format!("must be one of {}", names.join(", "))))
+    Err(ValueError::new(format!("must be one of {}", choices.join(", "))))
 }
 
 /// Parses an integer as redis-server's `string2ll` does, which refuses whitespace, `+`, a leading zero and `-0`.
@@ -118,7 +118,7 @@ fn validate_file_name(word: &[u8]) -> Result<(), ValueError> {
     if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
-/// The integer at the start of a word.
+/// The result of parsing the integer at the start of a directive's argument, as C's `strtoll` does.
 pub(crate) struct LeadingInteger {
     /// The integer, or 0 if the word does not start with one.
     pub(crate) value: i64,
@@ -218,11 +218,11 @@ fn validate_oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
     }
 }
 
-fn validate_keyspace_events(word: &[u8], letters: &str) -> Result<(), ValueError> {
-    if word.iter().all(|letter| letters.as_bytes().contains(letter)) {
+fn validate_keyspace_events(word: &[u8], allowed_letters: &str) -> Result<(), ValueError> {
+    if word.iter().all(|letter| allowed_letters.as_bytes().contains(letter)) {
         return Ok(());
     }
-    Err(ValueError::new(format!("it takes letters of {letters}")))
+    Err(ValueError::new(format!("it takes letters of {allowed_letters}")))
 }
 
 fn validate_replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {

@@ -36,9 +36,11 @@ pub(crate) enum OptionSyntax {
     /// An argument that starts with `--` is a new option only if the preceding option has its value in a separate
     /// argument.
     ValueRequired,
-    /// Like `ValueRequired`, but an option and its value may be one argument, and `--save` needs no value.
+    /// An option that lacks its value takes the next argument even if that starts with `--`. But an option and its
+    /// value may be one argument, and `--save` needs no value.
     BareSave,
-    /// Like `BareSave`, and `--sentinel` needs no value either.
+    /// An option that lacks its value takes the next argument even if that starts with `--`. But an option and its
+    /// value may be one argument, and neither `--save` nor `--sentinel` needs a value.
     BareSaveAndSentinel,
 }
 
@@ -177,9 +179,9 @@ pub(crate) fn all_directive_specs() -> &'static [DirectiveSpec] {
 }
 
 /// Returns the type of the directive's value: the first type in `versions.txt` that Plimsoll validates, or else the
-/// first type listed.
-pub(crate) fn find_value_kind_of_directive(spelling: &str) -> Option<&'static ValueKind> {
-    let kinds = || find_directive_specs(spelling).iter().map(|directive| &directive.kind);
+/// first type listed. Returns `None` for an unknown directive.
+pub(crate) fn find_value_kind_of_directive(name_or_alias: &str) -> Option<&'static ValueKind> {
+    let kinds = || find_directive_specs(name_or_alias).iter().map(|directive| &directive.kind);
     let checked = kinds().find(|kind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure));
     checked.or_else(|| kinds().next())
 }

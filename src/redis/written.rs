@@ -11,9 +11,9 @@ use super::server::Server;
 use super::value::parse_client_class_index;
 
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
-/// The name of the limit on a replica's output buffer.
+/// The directive name, including the client class, of the limit on a replica's output buffer.
 pub(crate) const REPLICA_BUFFER: &str = "client-output-buffer-limit replica";
-/// The name of the limit on a subscriber's output buffer.
+/// The directive name, including the client class, of the limit on a Pub/Sub subscriber's output buffer.
 pub(crate) const SUBSCRIBER_BUFFER: &str = "client-output-buffer-limit pubsub";
 /// An empty argument, in the syntax of both redis.conf and the shell.
 pub(crate) const EMPTY_WORD: &str = "\"\"";
@@ -34,7 +34,8 @@ pub(crate) fn strip_client_class(name: &str) -> &str {
     if is_buffer_limit_with_client_class(name) { BUFFER_LIMIT } else { name }
 }
 
-/// Splits a line of redis.conf into the directive's name, which includes any client class, and its value.
+/// Splits a line of redis.conf into the directive's name, which includes any client class, and its value; `None` if the
+/// line has no space.
 pub(crate) fn split_directive_name_and_value(line: &str) -> Option<(&str, &str)> {
     let (first, rest) = line.split_once(' ')?;
     match rest.split_once(' ') {

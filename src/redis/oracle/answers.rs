@@ -46,9 +46,9 @@ const UNLISTED_DIRECTIVES: [(&str, &str); 5] = [
     ("redis-8", "vset-force-single-threaded-execution"),
 ];
 
-/// Returns the `Server` for the official image of a recorded server, whose `name` is like `redis-8.2.3`.
-pub(super) fn server_for_recording(name: &str) -> Server {
-    let (product, version) = name.split_once('-').unwrap();
+/// Returns the `Server` for the official image of a recorded server. `product_and_version` is like `redis-8.2.3`.
+pub(super) fn server_for_recording(product_and_version: &str) -> Server {
+    let (product, version) = product_and_version.split_once('-').unwrap();
     Server::of_image(&official_image(product, version)).without_entrypoint()
 }
 
@@ -59,9 +59,9 @@ fn official_image(product: &str, version: &str) -> String {
     }
 }
 
-/// Returns a `Server` for each image and tag under which the recorded server `name` may run.
-pub(super) fn list_servers_for_matching_images(name: &str) -> Vec<Server> {
-    let (product, version) = name.split_once('-').unwrap();
+/// Returns a `Server` for each image and tag that may contain the release `product_and_version`, such as `redis-8.2.3`.
+pub(super) fn list_servers_for_matching_images(product_and_version: &str) -> Vec<Server> {
+    let (product, version) = product_and_version.split_once('-').unwrap();
     let numbers: Vec<&str> = version.split('.').collect();
     let mut tags: Vec<String> = (1..=3).map(|count| numbers[..count].join(".")).collect();
     tags.extend([format!("{version}-debian-12-r1"), "latest".to_owned()]);

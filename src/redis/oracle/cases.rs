@@ -98,9 +98,9 @@ fn load_case(case: &Value, server: &Server) -> Loaded {
 
 /// Checks that the loader predicts the recorded outcome of a case: startup, exit or error. The error describes the
 /// difference.
-fn compare_startup_outcome(loaded: &Loaded, expect: &Value) -> Result<(), String> {
+fn compare_startup_outcome(loaded: &Loaded, recorded: &Value) -> Result<(), String> {
     let first = loaded.problems.first();
-    match expect["outcome"].as_str().unwrap() {
+    match recorded["outcome"].as_str().unwrap() {
         "exit" if loaded.exits => Ok(()),
         "exit" => Err("does not exit".into()),
         "ok" => first.map_or(Ok(()), |problem| Err(format!("refused: {problem:?}"))),
@@ -114,13 +114,13 @@ fn compare_startup_outcome(loaded: &Loaded, expect: &Value) -> Result<(), String
             };
             // From Redis 8.0 on, an unknown directive fails only at startup, when no module has claimed it.
             let is_claimed_late = matches!(problem.kind, ProblemKind::UnknownDirective | ProblemKind::Arity);
-            if expect["stage"] == "start" && is_claimed_late && problem.certain {
+            if recorded["stage"] == "start" && is_claimed_late && problem.certain {
                 return Ok(());
             }
-            if stage != expect["stage"] {
+            if stage != recorded["stage"] {
                 return Err(format!("stage {stage}: {problem:?}"));
             }
-            let line = expect.get("line").and_then(Value::as_u64);
+            let line = recorded.get("line").and_then(Value::as_u64);
             let is_of_line = problem.kind != ProblemKind::Conflict;
             if stage == "config" && is_of_line && problem.line.map(u64::from) != line {
                 return Err(format!("line {:?}: {problem:?}", problem.line));
@@ -134,11 +134,11 @@ fn compare_startup_outcome(loaded: &Loaded, expect: &Value) -> Result<(), String
 /// compared.
 fn compare_settings(
     loaded: &Loaded,
-    expect: &Value,
+    recorded: &Value,
     defaults: &serde_json::Map<String, Value>,
     names: Option<&[&str]>,
 ) -> Result<(), String> {
-    let Some(config) = expect["config"].as_object() else { return Ok(()) };
+    let Some(config) = recorded["config"].as_object() else { return Ok(()) };
     let is_asked = |name: &str| names.is_none_or(|names| names.contains(&name)) && !is_secret_directive(name);
     let mut expected: BTreeMap<String, String> = config
         .iter()

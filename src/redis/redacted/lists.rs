@@ -43,7 +43,8 @@ pub(super) fn is_variable_reference(word: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
-/// Replaces each variable reference with `$(PASSWORD)` or `$(X)`, which the redaction of lines recognises as variables.
+/// Replaces each variable reference with `$(PASSWORD)` if its name suggests a secret, and else with `$(X)`. The
+/// redaction recognises these two forms as variables.
 fn normalize_variable_references(value: &Value) -> Value {
     match value {
         Value::String(text) => {

@@ -14,9 +14,10 @@ const COMMAND_KEYWORDS: [&str; 7] = ["if", "then", "else", "do", "while", "until
 /// The words after which a number is not a password. A number is also safe after an option, a script or another number.
 const WORDS_BEFORE_NUMBER: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
-/// Returns a copy of the probe `declared` without passwords.
-pub(super) fn redact_probe(declared: &Value) -> Value {
-    let mut shown = declared.clone();
+/// Returns a copy of a container's `probe` with possible passwords in its command, and all HTTP header values,
+/// redacted.
+pub(super) fn redact_probe(probe: &Value) -> Value {
+    let mut shown = probe.clone();
     if let Some(command) = shown.pointer_mut("/exec/command").and_then(Value::as_array_mut) {
         redact_command_arguments(command);
     }

@@ -29,8 +29,8 @@ pub(crate) fn restore_secret_references(original: &Value, redacted: &mut Value) 
     }
 }
 
-/// Returns true if the `value` of the key or variable `name` only gives the location of a password, or states that
-/// there is no password.
+/// Returns true if the `value` of the key or variable `name` is safe to show: it names a Secret or a file, allows an
+/// empty password, or is an exec probe without a literal password.
 fn only_names_secret_or_password_file(name: &str, value: &Value) -> bool {
     let name = name.to_ascii_lowercase();
     let Some(text) = value.as_str() else { return name.ends_with("probe") && probe_has_no_literal_password(value) };

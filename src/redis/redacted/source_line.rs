@@ -40,15 +40,17 @@ pub(crate) struct ShowablePrefix {
     pub(crate) rest_marker: Option<&'static str>,
 }
 
-/// The kind of word that the scanner expects next.
+/// The kind of word that comes next in a source line, which decides whether that word may be a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ExpectedWord {
     Anything,
-    /// The `value` of an environment variable, whose `name` may come later.
+    /// The next word is the `value` of an environment variable, whose `name` may come later and reveal it as a
+    /// password.
     Variable,
     /// The value of a field in [`SAFE_FIELDS`], which is never a password.
     Field,
-    /// An argument of a directive, with the number of arguments that remain. Numbers may follow the last argument.
+    /// The next word is an argument of a directive that has this many arguments remaining. Numbers may follow the last
+    /// argument.
     Arguments(u8),
     /// An argument of `rename-command`, with the number of words before the new name, which acts as a password.
     Rename(u8),
@@ -59,8 +61,12 @@ enum ExpectedWord {
 }
 
 /// Returns the prefix of `text`, a part of one line, that is safe to show. `preceding_text` is the text before it in
-/// the file, and `word_in_message` is a word that the finding's message shows anyway.
-pub(crate) fn find_showable_prefix(preceding_text: &str, text: &str, word_in_message: Option<&str>) -> ShowablePrefix {
+/// the file, and `word_known_to_be_safe` is a word that the finding's message shows anyway.
+pub(crate) fn find_showable_prefix(
+    preceding_text: &str,
+    text: &str,
+    word_known_to_be_safe: Option<&str>,
+) -> ShowablePrefix {
     let mut expected = expected_word_after_text(preceding_text);
     let mut length = text.len() - text.trim_start_matches([' ', '\t']).len();
     for range in split_into_word_ranges(text) {
@@ -77,7 +83,7 @@ pub(crate) fn find_showable_prefix(preceding_text: &str, text: &str, word_in_mes
             }
             (_, ExpectedWord::Password | ExpectedWord::Comment | ExpectedWord::Rename(0)) => None,
             (Some((key, _)), _) => Some(expected_word_after_key(key, expected)),
-            (None, _) if word_in_message.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => {
+            (None, _) if word_known_to_be_safe.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => {
                 Some(ExpectedWord::Comment)
             }
             (None, _) => expected_word_after_safe_word(word, expected),
@@ -130,7 +136,7 @@ fn expected_word_after_text(text: &str) -> ExpectedWord {
     }
 }
 
-fn expected_word_after_key(key: &str, expected: ExpectedWord) -> ExpectedWord {
+fn expected_word_after_key(key: &str, current_kind: ExpectedWord) -> ExpectedWord {
     if indicates_password(key) && key != "a" {
         ExpectedWord::Password
     } else if is_in_space_separated_list(SAFE_FIELDS, key)
@@ -139,21 +145,21 @@ fn expected_word_after_key(key: &str, expected: ExpectedWord) -> ExpectedWord {
     {
         ExpectedWord::Field
     } else if key == "value" {
-        if expected == ExpectedWord::MaybePassword { ExpectedWord::Password } else { ExpectedWord::Variable }
+        if current_kind == ExpectedWord::MaybePassword { ExpectedWord::Password } else { ExpectedWord::Variable }
     } else {
         expected_word_after_directive(key).unwrap_or(ExpectedWord::Anything)
     }
 }
 
 /// Returns the kind of word that follows `word`; `None` if `word` itself is not safe to show.
-fn expected_word_after_safe_word(word: &str, expected: ExpectedWord) -> Option<ExpectedWord> {
+fn expected_word_after_safe_word(word: &str, current_kind: ExpectedWord) -> Option<ExpectedWord> {
     if is_in_space_separated_list(PUNCTUATION, word) {
-        return Some(expected);
+        return Some(current_kind);
     }
     if word == "#" {
         return Some(ExpectedWord::Comment);
     }
-    match expected {
+    match current_kind {
         _ if word.contains("://") => None,
         ExpectedWord::Field if indicates_password(word) => Some(ExpectedWord::MaybePassword),
         ExpectedWord::Field => Some(ExpectedWord::Anything),
@@ -163,9 +169,9 @@ fn expected_word_after_safe_word(word: &str, expected: ExpectedWord) -> Option<E
             Some(if indicates_password(word) { ExpectedWord::Password } else { ExpectedWord::Arguments(remaining - 1) })
         }
         ExpectedWord::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => {
-            Some(expected)
+            Some(current_kind)
         }
-        ExpectedWord::Arguments(0) if looks_like_ip_address(word) => Some(expected),
+        ExpectedWord::Arguments(0) if looks_like_ip_address(word) => Some(current_kind),
         ExpectedWord::MaybePassword if !word.starts_with("--") => None,
         ExpectedWord::Variable if !word.starts_with("--") && !is_size_with_unit(word) => None,
         _ if is_size_with_unit(word)
@@ -258,16 +264,17 @@ fn is_key_or_path_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._/-".contains(&byte)
 }
 
-/// Parses the range `word` of `text` as `key:` or `"key":`. Returns the key and the byte offset after its colon.
-fn parse_mapping_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> {
-    let written = &text[word.clone()];
-    let (key, end) = if text[..word.start].ends_with(['"', '\'']) {
-        let rest = text[word.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
+/// Parses the word at `word_range` in `text` as `key:` or `"key":`. Returns the key and the byte offset after its
+/// colon; `None` if the word is no key.
+fn parse_mapping_key<'a>(text: &'a str, word_range: &Range<usize>) -> Option<(&'a str, usize)> {
+    let written = &text[word_range.clone()];
+    let (key, end) = if text[..word_range.start].ends_with(['"', '\'']) {
+        let rest = text[word_range.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
         (written, text.len() - rest.len())
-    } else if text[word.end..].starts_with(" : ") {
-        (written, word.end + 2)
+    } else if text[word_range.end..].starts_with(" : ") {
+        (written, word_range.end + 2)
     } else {
-        (written.strip_suffix(':')?, word.end)
+        (written.strip_suffix(':')?, word_range.end)
     };
     (!key.is_empty() && key.bytes().all(is_key_or_path_byte)).then_some((key, end))
 }

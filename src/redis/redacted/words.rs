@@ -21,7 +21,7 @@ pub(super) const SECRET_NAME_PARTS: [&str; 14] = [
     "_pwd",
 ];
 
-/// The options in a list of arguments whose value may be a password, regardless of their names.
+/// The command-line options whose value may be a password, even if the option's name does not suggest one.
 const PASSWORD_OPTIONS: [&str; 6] = ["-a", "-u", "--pass", "--user", "--sentinel", "--tls-key-file-pass"];
 /// The options in a shell script whose value may be a password, with their surrounding spaces.
 pub(super) const PASSWORD_OPTIONS_IN_SCRIPT: [&str; 3] = [" -a ", " -u ", "--user "];
