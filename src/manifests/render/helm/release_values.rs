@@ -15,8 +15,7 @@ const SERVER_CHARTS: [&str; 7] =
     ["redis", "valkey", "keydb", "redis-cluster", "valkey-cluster", "redis-ha", "redisCluster"];
 
 impl ManifestSet {
-    /// Returns the facts about this rendering that the rules need for `workload`, including the Helm values of its
-    /// release.
+    /// Returns the facts about this rendering that the rules need for `workload`, including its release's Helm values.
     pub(in crate::manifests) fn collect_rendering_facts(&self, workload: &ManifestDocument) -> RenderingFacts {
         RenderingFacts { values: self.read_release_values(workload), ..self.facts.clone() }
     }
@@ -68,7 +67,8 @@ impl ManifestSet {
                 }
             }
         }
-        // If the chart only wraps the Redis chart, the user also means the top-level values for Redis.
+        // If all Redis workloads come from this subchart, the chart is only a wrapper, and top-level values were
+        // probably meant for Redis too.
         let mut templates = self.redis_candidate_documents().filter_map(ManifestDocument::find_helm_template_path);
         if !subcharts.is_empty() && templates.all(|template| list_subcharts_in_template_path(&template) == subcharts) {
             prefixes.push(String::new());
@@ -79,11 +79,11 @@ impl ManifestSet {
 
 /// Returns true if a workload comes from the subchart `name` below the chart path `parents`, or comes from that parent
 /// chart and has `name` in its own or its template's name.
-fn is_rendered_by_subchart(workload: &ManifestDocument, parents: &[&str], name: &str) -> bool {
+fn is_rendered_by_subchart(workload: &ManifestDocument, parent_charts: &[&str], subchart_name: &str) -> bool {
     let template = workload.find_helm_template_path().unwrap_or_default();
-    match list_subcharts_in_template_path(&template).strip_prefix(parents) {
-        Some([subchart, ..]) => *subchart == name,
-        Some([]) => template.contains(name) || workload.name.name.contains(name),
+    match list_subcharts_in_template_path(&template).strip_prefix(parent_charts) {
+        Some([subchart, ..]) => *subchart == subchart_name,
+        Some([]) => template.contains(subchart_name) || workload.name.name.contains(subchart_name),
         None => false,
     }
 }

@@ -37,7 +37,7 @@ pub(crate) struct HelmRelease {
     installer: Option<YamlLayer>,
     /// The entry in a Kustomize overlay's `helmCharts`, if the release comes from such an entry.
     pub(in crate::manifests::render) in_overlay: Option<OverlayChart>,
-    /// False if only the release's chart is known, and its values are not.
+    /// False if only the release's chart is known, and its Helm values are not.
     has_values: bool,
     /// The origin of the release's rendering, which also identifies that rendering; `None` if the release was not
     /// rendered.
@@ -75,7 +75,8 @@ impl HelmRelease {
         (!set.is_empty()).then_some(ChartEntry { set, ..entry })
     }
 
-    /// Returns `None` if the release has neither a Helm invocation nor a known chart.
+    /// Creates a release from its declaration, such as a Flux HelmRelease; `None` if neither its Helm invocation nor
+    /// its chart is known.
     pub(in crate::manifests::render) fn from_declared_release(
         title: &str,
         location: &Location,
@@ -188,11 +189,11 @@ impl HelmRelease {
 
 /// Returns true if a path inside a chart's folder belongs to the chart itself. Other YAML files there are extra values
 /// files or manifests.
-fn is_part_of_chart(path: &Path) -> bool {
-    let is_yaml = path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
+fn is_part_of_chart(path_in_chart: &Path) -> bool {
+    let is_yaml = path_in_chart.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
     !is_yaml
-        || path == Path::new(DEFAULTS)
-        || ["templates", "files", "charts"].iter().any(|folder| path.starts_with(folder))
+        || path_in_chart == Path::new(DEFAULTS)
+        || ["templates", "files", "charts"].iter().any(|folder| path_in_chart.starts_with(folder))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -209,10 +210,11 @@ pub(crate) enum ValuesKind {
 pub(crate) struct ValuesSource {
     pub(crate) kind: ValuesKind,
     pub(crate) value: Value,
-    /// The user's file that contains the values under `keys`; `None` if the values are in the installing object.
+    /// The name of the user's file that contains the values; `None` if they come from the installing object, `--set` or
+    /// a remote chart.
     pub(crate) file: Option<Arc<str>>,
-    /// The path of keys to the values in their document; empty for inline values that the installing object does not
-    /// have yet.
+    /// The path of keys to the Helm values in their YAML document; empty for a whole values file, and for inline values
+    /// that don't exist yet.
     pub(crate) keys: Vec<String>,
     layer: Option<YamlLayer>,
 }
@@ -235,7 +237,7 @@ impl ValuesSource {
         }
     }
 
-    /// Returns the location of the value at `keys`, if the values are written inside the installing object.
+    /// Returns the location of the Helm value at `keys`; `None` unless the values are inline in the installing object.
     pub(crate) fn locate_inline_value(&self, keys: &[String]) -> Option<Location> {
         let layer = self.layer.as_ref()?;
         layer.locate_value(if layer.value.is_string() { &[] } else { keys }, None)
@@ -247,10 +249,9 @@ impl ValuesSource {
 pub(crate) struct ChartFolder(ReadablePath);
 
 impl ChartFolder {
-    /// Returns the file name under which Plimsoll reads the file at `path` in the chart; `None` if the file does not
-    /// exist.
-    pub(crate) fn find_file_name(&self, path: &str) -> Option<Arc<str>> {
-        Some(self.0.join_without_leaving_folder(path)?.display_name())
+    /// Returns the name that messages use for a file inside the chart; `None` if the file does not exist.
+    pub(crate) fn find_file_name(&self, path_in_chart: &str) -> Option<Arc<str>> {
+        Some(self.0.join_without_leaving_folder(path_in_chart)?.display_name())
     }
 }
 
@@ -370,8 +371,8 @@ impl HelmReleases {
 
     /// Renders the edited releases in parallel. The results are not cached, so that two renderings of one release
     /// reveal its random values.
-    pub(crate) fn render_with_edits(&self, jobs: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
-        map_in_parallel_batches(jobs, 1, |edits| -> Result<ManifestSet, String> {
+    pub(crate) fn render_with_edits(&self, edits_per_release: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
+        map_in_parallel_batches(edits_per_release, 1, |edits| -> Result<ManifestSet, String> {
             let release =
                 self.all.get(edits.release).filter(|release| release.has_values).ok_or("its values are not known")?;
             let anchor = release.location.clone();
@@ -426,15 +427,15 @@ pub(in crate::manifests::render) fn format_render_error(error: RenderError) -> S
     }
 }
 
-/// Lists the files such as `values-prod.yaml` and `values/prod.yaml` in a chart's folder.
-fn list_values_files(chart: &ReadablePath) -> Vec<ReadablePath> {
+/// Lists the extra values files in a chart's folder, such as `values-prod.yaml` and `values/prod.yaml`.
+fn list_values_files(chart_folder: &ReadablePath) -> Vec<ReadablePath> {
     let mut files = Vec::new();
-    for folder in [Some(chart.clone()), chart.join_existing("values")].into_iter().flatten() {
+    for folder in [Some(chart_folder.clone()), chart_folder.join_existing("values")].into_iter().flatten() {
         let entries = fs::read_dir(&folder.canonical).into_iter().flatten().flatten();
         files.extend(entries.filter_map(|entry| folder.resolve_dir_entry(&entry).ok()));
     }
     files.retain(|file| {
-        let path = file.canonical.strip_prefix(&chart.canonical);
+        let path = file.canonical.strip_prefix(&chart_folder.canonical);
         file.canonical.is_file()
             && path.is_ok_and(|path| !is_part_of_chart(path) && path.to_string_lossy().contains("values"))
     });

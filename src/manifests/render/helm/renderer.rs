@@ -41,7 +41,7 @@ pub(crate) struct HelmRenderer<'a> {
     /// The notes on releases that were rendered without some fields of their Flux or Argo CD object.
     pub(crate) unapplied_field_notes: Vec<(Diagnostic, ChangeStatus)>,
     pub(crate) releases: Vec<HelmRelease>,
-    /// The folders of the charts with a release that can't be rendered.
+    /// The folders of the local charts for which a GitOps release failed to render.
     pub(crate) failed_chart_folders: BTreeSet<PathBuf>,
     /// The jobs that run no Redis server but may run a Redis client. They are deferred until all servers are known.
     deferred_jobs: Vec<(HelmJob, RedisFreeChart)>,
@@ -71,8 +71,8 @@ impl<'a> HelmRenderer<'a> {
             for chart in invoked.chain(&mut job.release.chart) {
                 chart.share_scan_cache(&mut scan_caches);
             }
-            // Default values get no workarounds: if they fail and the chart has environments, they are assumed not to
-            // be deployed.
+            // A job with only default values gets no workarounds for missing values: if it fails and the chart has
+            // per-environment values files, the defaults are probably not deployed.
             let is_deployed = job.environment.as_ref().is_none_or(|guess| !guess.files.is_empty()) && !job.is_replaced;
             if job.release.compute_redis_evidence().is_server_likely()
                 && is_deployed
@@ -123,8 +123,8 @@ impl<'a> HelmRenderer<'a> {
         self.render_defaults_if_all_environments_failed(&jobs);
     }
 
-    /// Avoids running Helm for the jobs whose only evidence of Redis is that their charts have dependencies. Returns
-    /// the jobs that are not deferred.
+    /// Defers the jobs whose chart and dependencies contain no Redis, to avoid running Helm for them. Returns the other
+    /// jobs.
     fn defer_jobs_without_redis(&mut self, jobs: Vec<HelmJob>) -> Vec<HelmJob> {
         let (mut charts, mut kept) = (RedisFreeChartCache::default(), Vec::new());
         for mut job in jobs {
@@ -162,11 +162,16 @@ impl<'a> HelmRenderer<'a> {
         }
     }
 
-    /// Stores the rendering or the error of a job. `is_replaced` is true if the job comes from a chart's default
-    /// values, and an environment has the same release.
-    fn record_job_result(&mut self, job: &HelmJob, result: Result<ManifestSet, RenderError>, is_replaced: bool) {
-        // Default values that fail to render are assumed not to be deployed, so the failure is not reported.
-        if is_replaced && matches!(result, Err(RenderError::Failed(_) | RenderError::Unsupported(_))) {
+    /// Stores the rendering or the error of a job. `is_superseded_by_environment` is true if the job uses a chart's
+    /// default values, and an environment's values file gives the same release.
+    fn record_job_result(
+        &mut self,
+        job: &HelmJob,
+        result: Result<ManifestSet, RenderError>,
+        is_superseded_by_environment: bool,
+    ) {
+        // Default values that fail to render are probably not deployed, so the failure is not reported.
+        if is_superseded_by_environment && matches!(result, Err(RenderError::Failed(_) | RenderError::Unsupported(_))) {
             return;
         }
         self.releases.extend(HelmRelease::from_declared_release(
@@ -179,7 +184,7 @@ impl<'a> HelmRenderer<'a> {
             Ok(set) => set,
             Err(error) => return self.record_unrendered_job(job, job.release.redis_evidence, error),
         };
-        if set.object_count == 0 && !is_replaced {
+        if set.object_count == 0 && !is_superseded_by_environment {
             set.notes.extend(job.report_empty_app_of_apps_chart());
         }
         self.unapplied_field_notes
@@ -227,7 +232,8 @@ impl<'a> HelmRenderer<'a> {
         });
     }
 
-    /// Reports a job that is not rendered, if its chart depends on a Redis chart that is not available locally.
+    /// Records a job as unrendered if its chart needs a remote chart with an enabled Redis that is not available
+    /// offline.
     pub(crate) fn report_missing_redis_dependency(&mut self, job: &HelmJob) {
         let (Ok(invocation), false) = (&job.release.invocation, self.tools.allows_download) else { return };
         for remote in list_remote_charts(job).iter().filter(|remote| is_public_chart_with_redis(&remote.name)) {

@@ -46,48 +46,49 @@ impl<'a> ValuesSectionSearch<'a> {
         }
     }
 
-    /// Returns the location of the most deeply nested matching section in any layer of values. On a tie, the first
-    /// layer wins.
-    pub(crate) fn locate_deepest_section(&self, layers: &[YamlLayer]) -> Option<Location> {
+    /// Returns the location of the most deeply nested section of Helm values that matches the rendered field; `None` if
+    /// no section matches. On a tie, the first layer wins.
+    pub(crate) fn locate_deepest_section(&self, values_layers: &[YamlLayer]) -> Option<Location> {
         let mut sections = Vec::new();
-        for layer in layers.iter().rev().filter(|layer| layer.target.is_empty()) {
+        for layer in values_layers.iter().rev().filter(|layer| layer.target.is_empty()) {
             sections.push((layer, self.find_section_keys(&layer.value)));
         }
         let (layer, keys) = sections.into_iter().max_by_key(|(_, keys)| keys.len())?;
         if keys.is_empty() { None } else { layer.locate_value(&keys, None) }
     }
 
-    fn find_section_keys(&self, mut value: &Value) -> Vec<String> {
+    fn find_section_keys(&self, mut helm_values: &Value) -> Vec<String> {
         let mut keys: Vec<String> = Vec::new();
         // If a chart only bundles Redis, top-level keys such as `resources` configure the application and must not
         // match.
         let mut is_in_redis_section = self.folders.first().is_some_and(|chart| is_redis_server_name(chart));
-        while let Some(map) = value.as_object() {
+        while let Some(map) = helm_values.as_object() {
             let Some((key, below)) = self.choose_best_matching_key(map, &keys, is_in_redis_section) else { break };
             is_in_redis_section |= self.has_user_chosen_keys(&keys) || is_redis_server_name(key);
             keys.push(key.clone());
-            value = below;
+            helm_values = below;
         }
         keys
     }
 
-    /// Returns true if the keys of the values map at `path` are names that the user chose, as under `controllers`.
-    fn has_user_chosen_keys(&self, path: &[String]) -> bool {
-        path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
+    /// Returns true if the keys of the values map at `values_path` are names that the user chose, as under
+    /// `controllers`.
+    fn has_user_chosen_keys(&self, values_path: &[String]) -> bool {
+        values_path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
     }
 
-    /// Chooses the entry of `map` whose key best matches the rendered object. `path` is the position of `map` in the
-    /// Helm values.
+    /// Chooses the entry of `map` whose key best matches the rendered object; `None` if no key matches. `values_path`
+    /// is the position of `map` in the Helm values.
     fn choose_best_matching_key<'v>(
         &self,
         map: &'v Map<String, Value>,
-        path: &[String],
+        values_path: &[String],
         is_in_redis_section: bool,
     ) -> Option<(&'v String, &'v Value)> {
-        let (is_list, mut rated) = (self.has_user_chosen_keys(path), Vec::new());
+        let (is_list, mut rated) = (self.has_user_chosen_keys(values_path), Vec::new());
         for (key, value) in map.iter().filter(|(_, value)| value.is_object()) {
             let is_dependency =
-                !path.contains(key) && self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);
+                !values_path.contains(key) && self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);
             let is_named = self.name.contains(key.as_str());
             let is_role = is_named || (key == "replica" && self.name.ends_with("-node"));
             let is_generic = self.lists.contains(&key.as_str());

@@ -21,13 +21,13 @@ pub(crate) struct ChartTemplate {
 
 impl ChartTemplate {
     pub(crate) fn read_for_rendered_object(
-        file: ReadablePath,
+        template_file: ReadablePath,
         document: &ManifestDocument,
         is_dependency: bool,
     ) -> Option<Self> {
         let rendered = &document.name;
-        let text = file.read_text()?;
-        let mut objects = YamlLayer::parse_documents(&mask_go_template_actions(&text), file.display_name());
+        let text = template_file.read_text()?;
+        let mut objects = YamlLayer::parse_documents(&mask_go_template_actions(&text), template_file.display_name());
         objects.retain(|object| {
             let name = object.scalar_text_at("metadata/name");
             masked_text_may_render_as(&object.scalar_text_at("kind"), &rendered.kind)
@@ -41,7 +41,7 @@ impl ChartTemplate {
         let object = objects.into_iter().rev().max_by_key(|object| {
             (!object.scalar_text_at("kind").contains(ACTION_MASK), literal_name_length(object), is_alike(object))
         });
-        Some(Self { file, text, object, is_dependency })
+        Some(Self { file: template_file, text, object, is_dependency })
     }
 
     /// Lists the keys of the Helm values that the template line at `location` prints; empty if the line may also print

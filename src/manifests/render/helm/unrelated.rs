@@ -23,10 +23,9 @@ const NAMESPACE_KIND_LINE: &str = "kind: Namespace";
 /// A chart whose files and dependencies neither mention Redis nor render a GitOps release.
 #[derive(Clone, Default)]
 pub(crate) struct RedisFreeChart {
-    /// The error for the first dependency that is not available locally.
+    /// The error for the chart's first dependency that would have to be downloaded; `None` if all are available.
     pub(crate) missing_dependency: Option<RenderError>,
-    /// True if an unavailable dependency can't be disabled by any values. A rendering that lacks a dependency and has
-    /// no Redis server is never used.
+    /// True if the chart has an unavailable dependency that no values can disable, so that running Helm is pointless.
     pub(crate) is_always_incomplete: bool,
 }
 
