@@ -82,16 +82,16 @@ struct BuildSelection {
     candidates: BTreeMap<CandidateKey, Option<BuildCandidate>>,
     outermost: Vec<CandidateKey>,
     chosen: Vec<CandidateKey>,
-    /// The names of the ConfigMaps and Secrets from which Flux Kustomizations take variables.
+    /// The names of the ConfigMaps and Secrets from which Flux Kustomizations take `postBuild` variables.
     variable_source_names: BTreeSet<String>,
-    /// The Secrets in the unrendered files, read once a Flux Kustomization refers to a Secret. Their keys show which
-    /// variables have unknown values.
+    /// The Secrets among the plain manifests, whose keys show which Flux variables exist; `None` until a Flux
+    /// Kustomization refers to a Secret.
     secrets: Option<ManifestSet>,
 }
 
 impl OverlayBuilder<'_> {
-    /// Builds the overlays, and returns the manifests that needed no build, the build results, and the state of all
-    /// overlays.
+    /// Builds the overlays that may matter for Redis. Returns the plain manifests, the result of each build, and a
+    /// record of all overlays.
     pub(crate) fn build_all_overlays(
         &self,
         inputs: DiscoveredInputs,
@@ -176,8 +176,7 @@ impl OverlayBuilder<'_> {
         let mut notes: Vec<String> =
             plugins.iter().map(|kind| format!("it is built without the Secrets of the plugin {kind}")).collect();
         notes.extend(build_plan.format_omitted_inputs_note());
-        // An incomplete build that likely has a Redis server can fail a run under every ruleset; others only from
-        // ruleset 0.4.
+        // A build that omits inputs can fail a run only from ruleset 0.4 on, unless it likely has a Redis server.
         if !(plugins.is_empty() && build_plan.missing_inputs.is_empty()) && *evidence < RedisLikelihood::Server {
             set.since = Some(Ruleset::V0_4);
         }
@@ -192,8 +191,8 @@ impl OverlayBuilder<'_> {
 }
 
 impl BuildCandidate {
-    fn new(overlay: Arc<KustomizeOverlay>, wants_releases: bool) -> Self {
-        let evidence = overlay.estimate_redis_evidence(wants_releases);
+    fn new(overlay: Arc<KustomizeOverlay>, counts_helm_releases_as_evidence: bool) -> Self {
+        let evidence = overlay.estimate_redis_evidence(counts_helm_releases_as_evidence);
         let (mut generated, mut may_change) =
             (Vec::new(), overlay.deployer.is_some() || evidence > RedisLikelihood::Absent);
         for input in overlay.scan.inputs.iter().filter(|input| input.role == InputRole::Kustomization) {
@@ -320,17 +319,20 @@ impl BuildSelection {
     fn add_candidate_for_deployer(
         &mut self,
         deployer: &FolderDeployer,
-        is_folder_shared: bool,
+        has_other_deployers_with_options: bool,
         builder: &OverlayBuilder,
     ) -> CandidateKey {
-        let options =
-            format!("{} {is_folder_shared} {}", deployer.location.file, Value::from(deployer.kustomization_fields()));
+        let options = format!(
+            "{} {has_other_deployers_with_options} {}",
+            deployer.location.file,
+            Value::from(deployer.kustomization_fields())
+        );
         let key = (
             deployer.folder.canonical.clone(),
             Some((deployer.object_name.clone(), options, deployer.post_build_variables())),
         );
         if !self.candidates.contains_key(&key) {
-            let overlay = self.read_overlay_for_deployer(deployer, is_folder_shared, builder.boundary);
+            let overlay = self.read_overlay_for_deployer(deployer, has_other_deployers_with_options, builder.boundary);
             self.candidates.insert(
                 key.clone(),
                 overlay.map(|overlay| BuildCandidate::new(Arc::new(overlay), builder.wants_releases)),

@@ -37,12 +37,12 @@ impl BuiltOverlay {
     pub(crate) fn list_unrendered_parts(
         &self,
         tools: &RenderTools,
-        overlay_trail: &ChangeStatus,
-        reach: Option<&OverlayChanges>,
+        overlay_status: &ChangeStatus,
+        changes: Option<&OverlayChanges>,
     ) -> Vec<UnrenderedInput> {
         let trail = |is_changed: bool| ChangeStatus {
-            is_changed: is_changed || overlay_trail.is_changed,
-            ..overlay_trail.clone()
+            is_changed: is_changed || overlay_status.is_changed,
+            ..overlay_status.clone()
         };
         let Self { overlay, redis_evidence: evidence, result } = self;
         let set = match result {
@@ -54,7 +54,7 @@ impl BuiltOverlay {
                     overlay.location.clone(),
                     *evidence,
                     error.clone(),
-                    trail(reach.is_some_and(|reach| reach.is_changed)),
+                    trail(changes.is_some_and(|changes| changes.is_changed)),
                 )];
             }
         };
@@ -72,7 +72,7 @@ impl BuiltOverlay {
             if part.redis_evidence.is_server_likely() || !has_note {
                 let location =
                     part.locate_referring_kustomization(&overlay.scan).unwrap_or_else(|| overlay.location.clone());
-                let trail = trail(reach.is_some_and(|reach| reach.affects_missing_part(&part)));
+                let trail = trail(changes.is_some_and(|changes| changes.affects_missing_part(&part)));
                 unrendered.push(UnrenderedInput::new(
                     OVERLAY_PART_TITLE,
                     location,
@@ -92,7 +92,7 @@ pub(crate) struct ProjectOverlays {
     pub(in crate::manifests::render) rendered: Vec<(Arc<KustomizeOverlay>, Arc<RenderingOrigin>)>,
     pub(crate) failed: Vec<Arc<KustomizeOverlay>>,
     /// The overlays outside the paths on the command line that may change the memory of workloads inside those paths.
-    /// Only `fix` searches for them.
+    /// Only `fix` searches for these overlays.
     pub(crate) outside_given_paths: Vec<KustomizeOverlay>,
     /// The overlays that were not built because they show no evidence of Redis. Their resources are read as plain
     /// manifests.
@@ -102,7 +102,7 @@ pub(crate) struct ProjectOverlays {
     pub(in crate::manifests::render) applied_deployers: BTreeSet<(ObjectRef, PathBuf)>,
     /// The notes that explain why the Kustomize options of a Flux or Argo CD object were not applied.
     pub(crate) notes: Vec<Diagnostic>,
-    /// The files in which `fix` has edited the values of `helmCharts`. Later edits of `fix` start from these contents.
+    /// The contents of the files in which `fix` has edited `helmCharts` values. Later edits start from these contents.
     pub(crate) drafts: DraftFiles,
     pub(in crate::manifests::render) namespace: Option<String>,
 }
@@ -110,10 +110,14 @@ pub(crate) struct ProjectOverlays {
 impl ProjectOverlays {
     /// Lists the overlays' input files under the canonical `roots` that the file search skips only because of their
     /// extension, such as a `redis.conf`.
-    pub(crate) fn list_non_manifest_input_files(&self, roots: &BTreeSet<PathBuf>, excludes: &Excludes) -> Vec<PathBuf> {
+    pub(crate) fn list_non_manifest_input_files(
+        &self,
+        given_paths: &BTreeSet<PathBuf>,
+        excludes: &Excludes,
+    ) -> Vec<PathBuf> {
         let mut files = Vec::new();
         for KustomizeInput { file, role, .. } in self.rendered.iter().flat_map(|(overlay, _)| &overlay.scan.inputs) {
-            let is_named = roots.iter().filter(|root| file.canonical.starts_with(root)).any(|root| {
+            let is_named = given_paths.iter().filter(|root| file.canonical.starts_with(root)).any(|root| {
                 let mut entries = file.canonical.ancestors().take_while(|entry| entry != root);
                 entries.all(|entry| !excludes.excludes_discovered_path(root, entry, entry.is_dir()))
             });
@@ -124,8 +128,8 @@ impl ProjectOverlays {
         files
     }
 
-    /// Searches the repository for the overlays of `outside_given_paths`. `roots` are the paths on the command line and
-    /// `files_under_roots` the files below them, all canonical.
+    /// Fills `outside_given_paths` with the repository's other overlays that use `files_under_roots`. `roots` are the
+    /// paths on the command line. All paths are canonical.
     pub(crate) fn load_overlays_outside_given_paths(
         &mut self,
         roots: &BTreeSet<PathBuf>,
@@ -161,7 +165,7 @@ impl ProjectOverlays {
         set
     }
 
-    /// Returns the overlay that a set was built from.
+    /// Returns the overlay whose build produced `set`; `None` for plain manifests and Helm renderings.
     pub(crate) fn find_overlay_that_built(&self, set: &ManifestSet) -> Option<&Arc<KustomizeOverlay>> {
         let origin = set.origin()?;
         self.rendered.iter().find(|(_, overlay_origin)| Arc::ptr_eq(overlay_origin, origin)).map(|(overlay, _)| overlay)

@@ -11,10 +11,10 @@ const SOURCE: &str = "# Source: ";
 
 /// Adds the fields `plimsollChart` and `plimsollSource`, with the chart's number and the template's path, to each
 /// object that Helm rendered.
-pub(crate) fn add_chart_source_fields(rendering: &str, chart_number: usize) -> String {
+pub(crate) fn add_chart_source_fields(helm_output: &str, chart_number: usize) -> String {
     let mut pieces = Vec::new();
     let (mut source, mut is_at_start) = ("", false);
-    for line in rendering.split_inclusive('\n') {
+    for line in helm_output.split_inclusive('\n') {
         let content = line.trim_start();
         let mut piece = line.to_owned();
         if line.starts_with("---") {

@@ -46,8 +46,8 @@ const FILE_FIELDS: [(&str, InputRole); 16] = [
 /// transformers.
 const FILE_KEYS: [&str; 9] =
     ["path", "paths", "files", "envs", "env", "valuesfile", "additionalvaluesfiles", "targetfilepath", "replacements"];
-/// The fields that a kustomization of generator or transformer configurations may have, because they don't modify those
-/// configurations.
+/// The only fields allowed in a kustomization whose resources are generator or transformer configurations. Other fields
+/// could modify those configurations.
 const PLAIN_FIELDS: [&str; 5] = ["apiversion", "kind", "metadata", "resources", "bases"];
 /// The folder in the temporary copy that contains the Helm charts of a kustomization.
 const CHART_HOME: &str = ".plimsoll-charts";
@@ -110,7 +110,7 @@ pub(crate) struct CopyPlan {
 pub(crate) struct KustomizationScan {
     /// The files that the build reads, ordered from the highest precedence to the lowest.
     pub(crate) inputs: Vec<KustomizeInput>,
-    /// The charts of `helmCharts` that are on disk.
+    /// The folders of the `helmCharts` charts that exist on disk.
     pub(crate) charts: Vec<ReadablePath>,
     /// The URLs and git addresses of the remote bases and files.
     pub(crate) remote: Vec<String>,
@@ -120,15 +120,15 @@ pub(crate) struct KustomizationScan {
     pub(crate) uncommitted_resources: BTreeSet<PathBuf>,
     /// The kinds of the Kustomize plugins that only generate Secrets. The build omits these plugins.
     pub(crate) secret_plugins: BTreeSet<String>,
-    /// The first reason not to run Kustomize at all.
+    /// The first error that forbids running Kustomize on this overlay; `None` if it may be built.
     pub(crate) refusal: Option<RenderError>,
     /// True if objects may come from a file or folder that the scan could not read.
     pub(crate) has_unread_inputs: bool,
-    /// True if a file lies outside the folder of the kustomization that names it.
+    /// True if a kustomization refers to a file outside its own folder.
     pub(crate) has_outside_file: bool,
     pub(crate) copy: CopyPlan,
     pub(crate) drafts: DraftFiles,
-    /// The prefix and the suffix that the outermost kustomization adds to names.
+    /// The `namePrefix` and the `nameSuffix` of the outermost kustomization; empty strings if unset.
     pub(crate) name_prefix_and_suffix: [String; 2],
     /// Maps each kustomization's folder to the folders that modify its objects: including kustomizations, components
     /// and plugins.
@@ -222,7 +222,8 @@ impl KustomizationScan {
                 "{} is empty or is not valid YAML",
                 file.display_name()
             )));
-            // The tokens of an invalid kustomization still show which files it was meant to use.
+            // The words of an invalid kustomization are scanned as paths, because they still show which files it was
+            // meant to use.
             for token in text.split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
                 self.scan_possible_resource_path(token, scope);
             }
@@ -271,7 +272,7 @@ impl KustomizationScan {
             } else {
                 role
             };
-            // Kustomize ignores the case of keys.
+            // The field is matched case-insensitively, as Kustomize does.
             for (_, value) in fields.iter_mut().filter(|(key, _)| key.eq_ignore_ascii_case(field)) {
                 let entries = match value {
                     Value::Array(entries) => entries.as_mut_slice(),
@@ -412,8 +413,8 @@ impl KustomizationScan {
         path.to_owned()
     }
 
-    fn add_input_file(&mut self, file: ReadablePath, path: &str, role: InputRole, scope: ScanPosition) {
-        let Some(path_in_copy) = join_paths_lexically(&scope.folder.canonical, Path::new(path)) else { return };
+    fn add_input_file(&mut self, file: ReadablePath, written_path: &str, role: InputRole, scope: ScanPosition) {
+        let Some(path_in_copy) = join_paths_lexically(&scope.folder.canonical, Path::new(written_path)) else { return };
         self.has_outside_file |= !path_in_copy.starts_with(&scope.folder.canonical);
         if role == InputRole::Plugin {
             self.scan_plugin_configurations(
@@ -446,10 +447,16 @@ impl KustomizationScan {
         name
     }
 
-    fn scan_plugin_configurations(&mut self, text: &str, title: &str, path_in_copy: PathBuf, scope: ScanPosition) {
-        let read = parse_objects(title, text);
+    fn scan_plugin_configurations(
+        &mut self,
+        text: &str,
+        name_in_messages: &str,
+        path_in_copy: PathBuf,
+        scope: ScanPosition,
+    ) {
+        let read = parse_objects(name_in_messages, text);
         if !read.errors.is_empty() {
-            self.record_reason_not_to_build(RenderError::Failed(format!("{title} is not valid YAML")));
+            self.record_reason_not_to_build(RenderError::Failed(format!("{name_in_messages} is not valid YAML")));
         }
         // The paths in a plugin's configuration are relative to the kustomization that uses the plugin.
         let scope = ScanPosition {

@@ -136,11 +136,11 @@ fn is_nonempty_value(value: &Value) -> bool {
 /// Adds the translated options of Flux or Argo CD to a kustomization's fields. An entry of `images` or `replicas`
 /// replaces the existing entry of the same name.
 pub(crate) fn merge_into_kustomization(
-    mut fields: Map<String, Value>,
+    mut kustomization: Map<String, Value>,
     extra_fields: Map<String, Value>,
 ) -> Map<String, Value> {
     for (key, mut new) in extra_fields {
-        let old = remove_field_ignoring_case(&mut fields, &key);
+        let old = remove_field_ignoring_case(&mut kustomization, &key);
         if key == "images" {
             fill_image_wildcards_from_kustomization(&mut new, old.as_ref());
         }
@@ -152,9 +152,9 @@ pub(crate) fn merge_into_kustomization(
             (Some(Value::Object(old)), Value::Object(new)) => old.into_iter().chain(new).collect(),
             (_, new) => new,
         };
-        fields.insert(key, merged);
+        kustomization.insert(key, merged);
     }
-    fields
+    kustomization
 }
 
 fn fill_image_wildcards_from_kustomization(images: &mut Value, existing_images: Option<&Value>) {

@@ -13,20 +13,20 @@ use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
 
 /// Rewrites a kustomization's patches, generators and replicas so that Kustomize skips them if their target is absent.
-/// `applies_to_available_chart` is true if they also apply to a chart whose objects are not rendered yet.
+/// `also_modifies_helm_chart` is true if they also apply to an available chart, whose objects are not known yet.
 pub(crate) fn make_patches_tolerate_missing_objects(
-    fields: &mut Value,
+    kustomization: &mut Value,
     folder: &Path,
     scan: &KustomizationScan,
-    applies_to_available_chart: bool,
+    also_modifies_helm_chart: bool,
 ) {
-    let patches = list_patches_with_explicit_targets(fields, folder, scan);
-    json_patch::merge(fields, &json!({"patchesStrategicMerge": null, "patches": patches}));
-    if applies_to_available_chart {
+    let patches = list_patches_with_explicit_targets(kustomization, folder, scan);
+    json_patch::merge(kustomization, &json!({"patchesStrategicMerge": null, "patches": patches}));
+    if also_modifies_helm_chart {
         return;
     }
     for field in ["configMapGenerator", "secretGenerator", "replicas"] {
-        if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut) {
+        if let Some(entries) = kustomization.get_mut(field).and_then(Value::as_array_mut) {
             entries.retain(|entry| {
                 (field != "replicas" && generator_creates_new_object(entry))
                     || may_define_object_named(scan, text_at(entry, "/name"))
@@ -71,12 +71,12 @@ pub(crate) fn is_patched_redis_missing_from_build(
 
 /// Lists the patches of a kustomization in the order in which they apply, and gives each patch an explicit `target` if
 /// possible.
-fn list_patches_with_explicit_targets(fields: &Value, folder: &Path, scan: &KustomizationScan) -> Vec<Value> {
+fn list_patches_with_explicit_targets(kustomization: &Value, folder: &Path, scan: &KustomizationScan) -> Vec<Value> {
     let mut entries = Vec::new();
-    for written in array_at(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
+    for written in array_at(kustomization, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
         entries.push(if written.contains(':') { json!({"patch": written}) } else { json!({"path": written}) });
     }
-    entries.extend_from_slice(array_at(fields, "/patches"));
+    entries.extend_from_slice(array_at(kustomization, "/patches"));
     let mut patches = Vec::new();
     for entry in entries {
         let file = scan.copy.files.get(&normalize_path(&folder.join(text_at(&entry, "/path"))));

@@ -91,8 +91,8 @@ impl<'a> PartialBuildPlan<'a> {
         self.missing_inputs.iter().any(|part| part.kind == MissingBuildInputKind::Chart(chart_number))
     }
 
-    /// Returns one note that lists the omitted inputs which are unlikely to run Redis. The other omitted inputs are
-    /// reported as not judged.
+    /// Returns one note that lists the omitted inputs which are unlikely to run Redis; `None` if there are none. The
+    /// other omitted inputs are reported as not judged.
     pub(crate) fn format_omitted_inputs_note(&self) -> Option<String> {
         let parts = self.missing_inputs.iter().filter(|part| !part.redis_evidence.is_server_likely());
         let titles = Vec::from_iter(parts.map(|part| part.title.as_str()).collect::<BTreeSet<_>>());
@@ -109,14 +109,14 @@ impl<'a> PartialBuildPlan<'a> {
         })
     }
 
-    /// Returns the error of the missing resource or chart that is most likely to run Redis.
+    /// Returns the error of the omitted resource or chart that is most likely to run Redis; `None` if none is omitted.
     pub(crate) fn find_error_of_likeliest_redis_input(&self) -> Option<RenderError> {
         let parts = self.missing_inputs.iter().filter(|part| part.kind != MissingBuildInputKind::Data);
         parts.max_by_key(|part| part.redis_evidence).map(|part| part.error.clone())
     }
 
-    fn omit_unavailable_charts(&mut self, folder: &Path, fields: &mut Value, tools: &RenderTools) {
-        let Some(entries) = find_array_mut(fields, "helmCharts") else { return };
+    fn omit_unavailable_charts(&mut self, folder: &Path, kustomization: &mut Value, tools: &RenderTools) {
+        let Some(entries) = find_array_mut(kustomization, "helmCharts") else { return };
         for (number, chart) in
             self.scan.copy.charts.iter().enumerate().filter(|(_, chart)| chart.folder.canonical == folder)
         {
@@ -138,9 +138,9 @@ impl<'a> PartialBuildPlan<'a> {
         }
     }
 
-    fn omit_unavailable_resources(&mut self, folder: &Path, fields: &mut Value) {
+    fn omit_unavailable_resources(&mut self, folder: &Path, kustomization: &mut Value) {
         for field in ["resources", "bases"] {
-            let Some(entries) = find_array_mut(fields, field) else { continue };
+            let Some(entries) = find_array_mut(kustomization, field) else { continue };
             entries.retain(|entry| {
                 let path = entry.as_str().unwrap_or_default();
                 let is_private = self.scan.uncommitted_resources.contains(&normalize_path(&folder.join(path)));
@@ -158,9 +158,9 @@ impl<'a> PartialBuildPlan<'a> {
         }
     }
 
-    fn omit_unavailable_generator_files(&mut self, folder: &Path, fields: &mut Value) {
+    fn omit_unavailable_generator_files(&mut self, folder: &Path, kustomization: &mut Value) {
         for field in ["secretGenerator", "configMapGenerator"] {
-            for generator in find_array_mut(fields, field).into_iter().flatten() {
+            for generator in find_array_mut(kustomization, field).into_iter().flatten() {
                 let count = self.missing_inputs.len();
                 let mut keep = |entry: &Value| {
                     self.keep_generator_file_or_record_missing(folder, entry, field == "secretGenerator")

@@ -28,21 +28,21 @@ use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::render::trace::origin::{RenderingOrigin, SourceObject};
 use crate::yaml::Location;
 
-/// A kustomization with its inputs.
+/// A kustomization that can be built, with the files and charts that it refers to.
 pub(crate) struct KustomizeOverlay {
     /// The kustomization file, or the file of the Flux Kustomization for which a kustomization is generated.
     pub(in crate::manifests::render) file: ReadablePath,
     pub(in crate::manifests::render) folder: ReadablePath,
-    /// The location at which messages about the whole build point.
+    /// The location that is shown in messages about the overlay as a whole.
     pub(in crate::manifests::render) location: Location,
-    /// The Flux Kustomization or Argo CD Application whose options are added to the kustomization.
+    /// The Flux Kustomization or Argo CD Application whose options are added to the build; `None` for a plain build.
     pub(in crate::manifests::render) deployer: Option<FolderDeployer>,
     /// The resources of the kustomization that Flux generates for a folder; empty if the folder has its own
     /// kustomization.
     generated_resources: Vec<String>,
     pub(in crate::manifests::render) is_component: bool,
     pub(in crate::manifests::render) scan: KustomizationScan,
-    /// True if the builds omit a resource or chart that could contain any object. The first build sets this value.
+    /// True if the overlay is built without an unavailable resource or chart. The first build sets this value.
     pub(in crate::manifests::render) is_partial: OnceLock<bool>,
 }
 
@@ -134,9 +134,12 @@ impl KustomizeOverlay {
         inputs.map(|input| &input.canonical).chain(deployer).map(PathBuf::as_path)
     }
 
-    /// Estimates how likely the build is to contain Redis. If `wants_releases` is true, a HelmRelease or Application
-    /// among the inputs counts as faint evidence.
-    pub(in crate::manifests::render) fn estimate_redis_evidence(&self, wants_releases: bool) -> RedisLikelihood {
+    /// Estimates how likely the build is to contain Redis. If `counts_helm_releases_as_evidence` is true, a HelmRelease
+    /// or Application among the inputs counts as faint evidence.
+    pub(in crate::manifests::render) fn estimate_redis_evidence(
+        &self,
+        counts_helm_releases_as_evidence: bool,
+    ) -> RedisLikelihood {
         let KustomizationScan { inputs, charts, remote, missing, has_unread_inputs: is_blind, refusal, .. } =
             &self.scan;
         if *is_blind {
@@ -169,7 +172,9 @@ impl KustomizeOverlay {
                 .and_then(|variables| variables.substitute_in_rendering(&text).ok())
                 .map_or(text, |filled| filled.text);
             evidence = evidence.max(RedisLikelihood::from_text(&text));
-            if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
+            if counts_helm_releases_as_evidence
+                && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind))
+            {
                 evidence = evidence.max(RedisLikelihood::Faint);
             }
         }
@@ -205,8 +210,8 @@ impl KustomizeOverlay {
     pub(in crate::manifests::render) fn run_kustomize(&self, tools: &RenderTools) -> Result<String, RenderError> {
         let KustomizationScan { refusal, copy, has_outside_file, drafts, .. } = &self.scan;
         if let Some(refusal) = refusal {
-            // If Kustomize is not installed, that error takes precedence: the broken overlay is then only one of many
-            // unbuilt overlays.
+            // If Kustomize is not installed, that error is reported instead of the missing resource, because it affects
+            // every overlay.
             if !self.scan.missing.is_empty() {
                 find_kustomize_program_and_subcommand()?;
             }
@@ -272,8 +277,8 @@ impl KustomizeOverlay {
         assumptions
     }
 
-    /// Reads the overlay's resources, patches and values into an `Origin`, which traces findings in the build back to
-    /// the user's files.
+    /// Reads the overlay's resources, patches and values into a `RenderingOrigin`, which traces findings in the build
+    /// back to the user's files.
     pub(in crate::manifests::render) fn build_rendering_origin(&self) -> RenderingOrigin {
         let mut origin = RenderingOrigin::new(self.location.clone());
         origin.charts = self

@@ -11,7 +11,8 @@ use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::trace::origin::RenderingOrigin;
 use crate::manifests::set::ManifestSet;
 
-/// The kinds of objects outside the chart that the fixes for the chart's Redis server depend on.
+/// The kinds that are kept from an overlay's build besides a chart's own objects, because fixes for Redis depend on
+/// them.
 const SUPPORTING_KINDS: [&str; 6] =
     ["ConfigMap", "LimitRange", "PersistentVolumeClaim", "ResourceQuota", "Secret", "Service"];
 

@@ -67,10 +67,10 @@ impl Project {
         }
     }
 
-    /// Removes the releases that were added for `helmCharts`, and truncates `renderings` to `rendering_count`. The
+    /// Removes the releases that were added for `helmCharts`, and truncates `renderings` to `renderings_to_keep`. The
     /// overlays are rebuilt with the `edits` to the files of those releases.
-    pub(crate) fn remove_overlay_releases_and_keep_edits(&mut self, rendering_count: usize, mut edits: DraftFiles) {
-        self.renderings.truncate(rendering_count);
+    pub(crate) fn remove_overlay_releases_and_keep_edits(&mut self, renderings_to_keep: usize, mut edits: DraftFiles) {
+        self.renderings.truncate(renderings_to_keep);
         let releases: Vec<HelmRelease> =
             self.releases.all.extract_if(.., |release| release.in_overlay.is_some()).collect();
         edits.retain(|file, _| releases.iter().any(|release| release.depends_on_file(file)));

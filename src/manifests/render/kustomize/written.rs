@@ -52,7 +52,7 @@ pub(crate) struct OverlayFragment {
     pub(crate) value: Arc<Value>,
     /// The namespace that the kustomizations set for this fragment's object; empty if they set none.
     namespace: String,
-    /// The `target` selector, if the fragment is a patch that has one.
+    /// The `target` selector of a Kustomize patch; `None` for a patch without one and for other fragments.
     target: Option<YamlLayer>,
 }
 
@@ -153,8 +153,8 @@ impl KustomizeOverlay {
         Some(PatchList { address, is_inline, name_prefix_and_suffix: self.scan.name_prefix_and_suffix.clone() })
     }
 
-    /// Returns the address and the value of the Kustomize options as they are written in the file of the Flux or Argo
-    /// CD object.
+    /// Returns the address and the value of the Kustomize options in the file of the Flux or Argo CD object; `None` if
+    /// no such object is written in a file.
     fn find_deployer_options_in_file(&self) -> Option<(YamlAddress, Value)> {
         let deployer = self.deployer.as_ref()?;
         let (index, options) = deployer.find_document_index_and_options(&deployer.file.read_text()?)?;
@@ -206,13 +206,13 @@ impl OverlayFragment {
 impl OverlayFragments {
     fn add_patches_of_kustomization(
         &mut self,
-        fields: &YamlLayer,
+        kustomization: &YamlLayer,
         address: &YamlAddress,
         folder: &ReadablePath,
         namespace: &str,
     ) {
         for field in ["patchesJson6902", "patches", "patchesStrategicMerge"] {
-            for (index, entry) in fields.list_items_at(field).iter().enumerate().rev() {
+            for (index, entry) in kustomization.list_items_at(field).iter().enumerate().rev() {
                 let entry_address = address.join_keys(&[field.to_owned(), index.to_string()]);
                 let path = entry.value.as_str().map_or_else(|| entry.scalar_text_at("path"), str::to_owned);
                 let (text, documents) = match (entry.subtree_at_path("patch"), folder.join_existing(path)) {
