@@ -13,17 +13,17 @@ impl ChangedFiles {
     /// the object names are ambiguous.
     pub(crate) fn format_deployer_chains(
         &self,
-        owners: &DeployingObjects,
+        deployers: &DeployingObjects,
         document: &ManifestDocument,
         set: &ManifestSet,
     ) -> String {
         let mut chain_names = Vec::new();
-        for chain in owners.list_deployment_chains(set, &document.file) {
+        for chain in deployers.list_deployment_chains(set, &document.file) {
             let mut parts = Vec::new();
             for owner in &chain {
                 parts.push(format!("{} {}", owner.document.name, owner.object()["spec"]["destination"]));
             }
-            if let Some(top) = chain.last().filter(|top| owners.list_with_same_kind_and_name(**top).len() > 1) {
+            if let Some(top) = chain.last().filter(|top| deployers.list_with_same_kind_and_name(**top).len() > 1) {
                 parts.push(self.format_relative_to_checkout(Path::new(&*top.document.file)));
             }
             if chain.is_empty() || document.name.namespace.is_empty() {

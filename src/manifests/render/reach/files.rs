@@ -209,7 +209,7 @@ impl CheckoutRoots {
             let listing =
                 search_for_manifests(root, &Excludes::default(), &PathBoundary::from_folder(root.clone()), false);
             for file in [listing.files, listing.tool_files, listing.unread_files].concat() {
-                // One checkout may lie inside the other.
+                // If the other checkout is nested inside this one, its files are skipped.
                 if !(other.starts_with(root) && file.starts_with(other)) {
                     changed_files.extend(file.strip_prefix(root).map(|path| self.this_root.join(path)));
                 }
@@ -225,11 +225,11 @@ pub(super) fn is_documentation_file(path: &Path) -> bool {
 }
 
 /// Returns true if a path inside a chart may affect every release. Documentation and extra values files do not.
-fn may_chart_file_affect_every_release(path: &Path) -> bool {
-    let is_values = path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
-    STANDARD_CHART_ENTRIES.iter().any(|part| path.starts_with(part))
-        || path.to_string_lossy().starts_with(".argocd-source")
-        || !(is_values || is_documentation_file(path))
+fn may_chart_file_affect_every_release(path_in_chart: &Path) -> bool {
+    let is_values = path_in_chart.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
+    STANDARD_CHART_ENTRIES.iter().any(|part| path_in_chart.starts_with(part))
+        || path_in_chart.to_string_lossy().starts_with(".argocd-source")
+        || !(is_values || is_documentation_file(path_in_chart))
 }
 
 /// Returns true if a template of the chart may use `.Files` to read a file outside `files/`.

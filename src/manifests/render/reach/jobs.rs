@@ -44,7 +44,8 @@ impl ChangedFiles {
     ) -> ChangeStatus {
         let ChangeStatus { mut is_changed, identity } = self.change_status_of_job(job);
         let spec = &installer.load_object()["spec"];
-        // If two checkouts are compared, `identity` already shows exactly which objects have changed.
+        // These checks are needed only for an explicit list of changed files. In a comparison of checkouts, `identity`
+        // already reveals changed objects.
         if self.are_named_by_user() {
             is_changed |= installer.is_affected_by_change
                 || refers_to_affected_object(installer, sets)
@@ -86,7 +87,7 @@ impl ChangedFiles {
     }
 
     /// Runs Helm, only once for both checkouts if the input files are unchanged. A different `round` forces another
-    /// run, which reveals random values.
+    /// run, which reveals randomly generated values.
     pub(in crate::manifests::render) fn run_helm_cached(
         &self,
         invocation: &HelmInvocation,
@@ -104,8 +105,8 @@ impl ChangedFiles {
 }
 
 /// Returns a copy of a release object without the fields that only control when it is reconciled.
-fn without_reconcile_timing_fields(installer: &Value) -> Value {
-    let mut object = installer.clone();
+fn without_reconcile_timing_fields(release_object: &Value) -> Value {
+    let mut object = release_object.clone();
     for pointer in ["/spec", "/spec/chart/spec"] {
         if let Some(Value::Object(fields)) = object.pointer_mut(pointer) {
             fields.retain(|key, _| !["dependsOn", "interval", "timeout"].contains(&key.as_str()));
@@ -118,12 +119,12 @@ fn without_reconcile_timing_fields(installer: &Value) -> Value {
 /// Removing any of these objects harms the Redis server, even if the chart is not available.
 fn list_objects_used_by_release(
     job: &HelmJob,
-    installer: &ManifestDocument,
+    release_object: &ManifestDocument,
     sets: &[&ManifestSet],
 ) -> BTreeSet<String> {
     let (namespace, values) = match &job.release.invocation {
         Ok(invocation) => (&invocation.namespace, invocation.read_values_as_text()),
-        Err(_) => (&installer.name.namespace, installer.load_object()["spec"].to_string()),
+        Err(_) => (&release_object.name.namespace, release_object.load_object()["spec"].to_string()),
     };
     // Charts take the names of existing objects under keys such as `existingClaim`.
     let starts = values.split("existing").skip(1).filter_map(|rest| rest.split_once([':', '=']));
@@ -146,9 +147,9 @@ fn list_objects_used_by_release(
     objects
 }
 
-/// Returns true if a change affects an object from which the release `installer` gets its values or its chart.
-fn refers_to_affected_object(installer: &ManifestDocument, sets: &[&ManifestSet]) -> bool {
-    let (spec, release_name) = (&installer.load_object()["spec"], &installer.name);
+/// Returns true if a change affects an object from which `release_object` gets its Helm values or its chart.
+fn refers_to_affected_object(release_object: &ManifestDocument, sets: &[&ManifestSet]) -> bool {
+    let (spec, release_name) = (&release_object.load_object()["spec"], &release_object.name);
     let config = serde_json::json!({"kind": "HelmChartConfig", "name": release_name.name});
     let others = [&spec["chartRef"], &spec["chart"]["spec"]["sourceRef"], &config];
     array_at(spec, "/valuesFrom").iter().chain(others).any(|reference| {

@@ -31,7 +31,8 @@ pub(crate) struct CrossSetFacts {
     /// The Flux and Argo CD objects, as JSON, that have a Plimsoll annotation or change the deployed manifests in
     /// unknown ways.
     deployers: BTreeSet<String>,
-    /// The folders that the objects in `deployers` deploy.
+    /// The folders that are deployed by Flux or Argo CD objects with a Plimsoll annotation or with options that
+    /// Plimsoll does not apply.
     pub(crate) deployed_folders: Vec<PathBuf>,
 }
 
@@ -42,9 +43,9 @@ pub(crate) enum RelatedReleases {
 }
 
 impl CrossSetFacts {
-    /// Adds the facts of a manifest set. If `is_compared` is false there is no second checkout, and only the objects
-    /// that a change affects count.
-    pub(crate) fn add_manifest_set(&mut self, set: &ManifestSet, is_compared: bool, boundary: &PathBoundary) {
+    /// Adds the facts of a manifest set. If `compares_checkouts` is false, only the objects that a change affects
+    /// count.
+    pub(crate) fn add_manifest_set(&mut self, set: &ManifestSet, compares_checkouts: bool, boundary: &PathBoundary) {
         let reached = set.documents().iter().filter(|document| document.is_affected_by_change);
         let reached: BTreeSet<&String> = reached.map(|document| &document.name.namespace).collect();
         if !reached.is_empty() {
@@ -59,13 +60,13 @@ impl CrossSetFacts {
                 if client.client.proxy.is_some() {
                     self.proxies.push([client.name.namespace.clone(), service.namespace.clone()]);
                 }
-                if is_compared || is_client_affected_by_change(&client, set) {
+                if compares_checkouts || is_client_affected_by_change(&client, set) {
                     let fact = format!("{} {summary}", service.defined_at.is_some());
                     self.by_namespace.entry(service.namespace.clone()).or_default().push(fact);
                 }
             }
         }
-        if is_compared {
+        if compares_checkouts {
             for claim in set.documents_of_kind("PersistentVolumeClaim") {
                 self.by_namespace
                     .entry(claim.name.namespace.clone())
@@ -74,14 +75,14 @@ impl CrossSetFacts {
             }
         }
         for document in
-            set.documents_of_kind("Namespace").filter(|document| is_compared || document.is_affected_by_change)
+            set.documents_of_kind("Namespace").filter(|document| compares_checkouts || document.is_affected_by_change)
         {
             self.by_namespace.entry(document.name.name.clone()).or_default().push(document.load_object().to_string());
         }
         for document in DEPLOYING_KINDS
             .iter()
             .flat_map(|kind| set.documents_of_kind(kind))
-            .filter(|document| is_compared || document.is_affected_by_change)
+            .filter(|document| compares_checkouts || document.is_affected_by_change)
         {
             let object = document.load_object();
             let is_annotated =
@@ -102,16 +103,19 @@ impl CrossSetFacts {
 }
 
 impl RelatedReleases {
-    pub(crate) fn from_differing_facts(first: &CrossSetFacts, second: &CrossSetFacts) -> Self {
-        if first.deployers != second.deployers {
+    pub(crate) fn from_differing_facts(checkout_facts: &CrossSetFacts, other_checkout_facts: &CrossSetFacts) -> Self {
+        if checkout_facts.deployers != other_checkout_facts.deployers {
             return Self::All;
         }
-        let mut namespaces = &first.affected_server_namespaces | &second.affected_server_namespaces;
-        let known_namespaces = first.by_namespace.keys().chain(second.by_namespace.keys());
+        let mut namespaces =
+            &checkout_facts.affected_server_namespaces | &other_checkout_facts.affected_server_namespaces;
+        let known_namespaces = checkout_facts.by_namespace.keys().chain(other_checkout_facts.by_namespace.keys());
         namespaces.extend(
-            known_namespaces.filter(|name| first.by_namespace.get(*name) != second.by_namespace.get(*name)).cloned(),
+            known_namespaces
+                .filter(|name| checkout_facts.by_namespace.get(*name) != other_checkout_facts.by_namespace.get(*name))
+                .cloned(),
         );
-        let proxies = || first.proxies.iter().chain(&second.proxies);
+        let proxies = || checkout_facts.proxies.iter().chain(&other_checkout_facts.proxies);
         while let Some(ends) = proxies().find(|[from, to]| namespaces.contains(from) != namespaces.contains(to)) {
             namespaces.extend(ends.clone());
         }
@@ -131,7 +135,8 @@ impl RelatedReleases {
                 ChartFiles::list_in_chart(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;
             texts.extend(chart_files.iter().filter_map(|chart_file| chart_file.file.read_text()));
         }
-        // A template may build a name such as `shop-prod` from its parts, so each part is searched for separately.
+        // A template may assemble a namespace such as `shop-prod` from its parts, so each part is searched for
+        // separately.
         let is_named = |word: &str| texts.iter().any(|text| text.contains(word));
         namespaces.iter().any(|namespace| namespace.split('-').all(is_named))
     }

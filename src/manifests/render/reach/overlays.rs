@@ -40,7 +40,7 @@ struct DeclaredObject<'a> {
 /// A changed input, such as a patch, that modifies the objects of a kustomization.
 struct ChangedModifier<'a> {
     owner: &'a Path,
-    /// A part of the names of the modified objects; empty if all objects are modified.
+    /// A substring of the names of the objects that the changed input modifies; empty if it modifies all objects.
     name: String,
 }
 
@@ -69,7 +69,7 @@ impl ChangedFiles {
     }
 
     /// Runs Kustomize, only once for both checkouts if the overlay is unchanged. A different `round` forces another
-    /// run, which reveals random values.
+    /// run, which reveals randomly generated values.
     pub(in crate::manifests::render) fn run_kustomize_cached(
         &self,
         overlay: &KustomizeOverlay,

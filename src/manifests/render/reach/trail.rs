@@ -16,8 +16,8 @@ pub(crate) struct ChangeStatus {
 
 impl ChangeStatus {
     /// Returns true if the input reads a changed file, or if the other checkout has no input with the same identity.
-    /// `other_checkout` is `None` if no checkouts are compared.
-    pub(crate) fn is_affected_by_change(&self, other_checkout: Option<&InputIdentities>) -> bool {
-        self.is_changed || other_checkout.is_some_and(|other_checkout| !other_checkout.contains(&self.identity))
+    /// `identities_in_other_checkout` is `None` if no checkouts are compared.
+    pub(crate) fn is_affected_by_change(&self, identities_in_other_checkout: Option<&InputIdentities>) -> bool {
+        self.is_changed || identities_in_other_checkout.is_some_and(|identities| !identities.contains(&self.identity))
     }
 }

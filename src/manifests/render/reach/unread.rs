@@ -20,17 +20,19 @@ const PARAMETER_FILE_EXTENSIONS: [&str; 10] =
 const BUILD_FILE_PREFIXES: [&str; 8] =
     ["composer.", "docker-compose.", "mkdocs.", "package-lock.", "package.json", "pnpm-", "renovate.json", "tsconfig."];
 
-/// A path that a word in a text may refer to.
+/// A file path that a word in a configuration file or script may refer to.
 struct MentionedPath {
     path: PathBuf,
-    /// True if the path is only a prefix, because a placeholder or a concatenation follows in the middle of a name.
+    /// True if the mentioned path is only a prefix, as in `redis-${env}.yaml`, where a placeholder continues the name.
     is_cut: bool,
 }
 
 impl ChangedFiles {
-    /// Like [`Self::affects_tool_file`], but treats the canonical paths in `unrelated` as unchanged.
-    pub(crate) fn affects_tool_file_ignoring(&self, file: &Path, unrelated: &BTreeSet<PathBuf>) -> bool {
-        self.is_path_changed(file) || Self::from_paths(self.list_changed_paths() - unrelated).affects_tool_file(file)
+    /// Returns true if a change outside the canonical paths `ignored_changes` affects a helmfile or Terraform file, or
+    /// if `file` itself has changed.
+    pub(crate) fn affects_tool_file_ignoring(&self, file: &Path, ignored_changes: &BTreeSet<PathBuf>) -> bool {
+        self.is_path_changed(file)
+            || Self::from_paths(self.list_changed_paths() - ignored_changes).affects_tool_file(file)
     }
 
     /// Returns true if the file of a tool such as helmfile or Terraform has changed, or any file that it may read or be
@@ -105,14 +107,14 @@ fn may_be_values_or_variables_file(file: &Path) -> bool {
 fn list_mentioned_paths(text: &str, folder: &Path) -> Vec<MentionedPath> {
     let repository_root = find_repository_root(folder).unwrap_or(folder);
     let mut paths = Vec::new();
-    // ytt writes its code in comments.
+    // Lines that begin with `#@` are not skipped as comments, because they contain ytt code.
     let is_comment = |line: &str| line.starts_with("//") || (line.starts_with('#') && !line.starts_with("#@"));
     let lines = text.lines().filter(|line| !is_comment(line.trim_start()));
     let is_separator = |letter: char| !letter.is_alphanumeric() && !"$/._-".contains(letter);
     for piece in lines.flat_map(|line| line.split_inclusive(is_separator)) {
         let word = piece.trim_end_matches(is_separator);
         let is_cut = word.ends_with(['$', '.', '_', '-']) || piece.ends_with(['{', '%', '<', '*', '?', '[', '#']);
-        // `$values/…` and `$ROOT/…` begin with a variable.
+        // A leading variable, as in `$values/…` or `$ROOT/…`, is dropped from the path.
         let path = if word.starts_with('$') { word.split_once('/').unwrap_or_default().1 } else { word };
         if word.contains(['/', '.']) {
             let path = path.trim_matches(['/', '$']);

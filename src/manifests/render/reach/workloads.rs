@@ -20,7 +20,7 @@ pub(crate) struct AffectedWorkloads<'a> {
 }
 
 impl<'a> AffectedWorkloads<'a> {
-    /// Returns `None` unless the report is limited to the files of `--changed`.
+    /// Collects the Namespaces and Services that a change affects; `None` unless `--changed` limits the report.
     pub(crate) fn new(project: &'a Project, policies: &'a Policies) -> Option<Self> {
         if !project.is_limited_to_changed {
             return None;
