@@ -43,7 +43,7 @@ pub(crate) struct ProjectSources {
     pub(crate) has_missing_path: bool,
 }
 
-/// Searches paths for manifests, overlays and charts.
+/// Searches `paths`, and classifies the files as plain manifests, Kustomize overlays or Helm charts.
 pub(crate) fn find_manifests_overlays_and_charts(
     paths: &[PathBuf],
     excludes: &Excludes,
@@ -163,7 +163,7 @@ fn search_and_merge_paths(
     paths: &[PathBuf],
     excludes: &Excludes,
     boundary: &PathBoundary,
-    classifies_sources: bool,
+    separates_overlays_and_charts: bool,
 ) -> (FileListing, bool) {
     let (mut merged, mut absent) = (FileListing::default(), false);
     let mut listed = HashSet::new();
@@ -171,10 +171,10 @@ fn search_and_merge_paths(
         let listing = if path.as_os_str() == "-" {
             FileListing { files: vec![path.clone()], ..FileListing::default() }
         } else {
-            search_for_manifests(path, excludes, boundary, classifies_sources)
+            search_for_manifests(path, excludes, boundary, separates_overlays_and_charts)
         };
         absent |= !listing.errors.is_empty() && !path.is_dir();
-        // The search of a single path can't return duplicates.
+        // Duplicate files are removed only if there are several paths, because a single search returns none.
         merged.files.extend(
             listing.files.into_iter().filter(|file| paths.len() == 1 || listed.insert(Path::new(".").join(file))),
         );
@@ -251,7 +251,7 @@ fn split_outermost_from_included(
 
 /// Returns true if an included overlay is an environment of its own, as when `dev` includes `prod`. Such an overlay
 /// builds on a base outside its folder, and the including overlay is its sibling or overrides its namespace.
-fn is_separate_environment(overlay: &KustomizeOverlay, outermost: &[&KustomizeOverlay]) -> bool {
+fn is_separate_environment(overlay: &KustomizeOverlay, outermost_overlays: &[&KustomizeOverlay]) -> bool {
     let (folder, inputs) = (&overlay.folder.canonical, &overlay.scan.inputs);
     let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let is_shared = name.split(['-', '_', '.']).any(|word| SHARED_FOLDER_WORDS.contains(&word))
@@ -261,7 +261,7 @@ fn is_separate_environment(overlay: &KustomizeOverlay, outermost: &[&KustomizeOv
         return false;
     }
     let own_namespace = inputs.first().map_or("", |input| input.namespace.as_str());
-    outermost.iter().any(|includer| {
+    outermost_overlays.iter().any(|includer| {
         let mut uses = includer.scan.inputs.iter().filter(|input| input.file.canonical == overlay.file.canonical);
         // Two overlays that include each other are a cycle, which a single build reports.
         !inputs.iter().any(|input| input.file.canonical == includer.file.canonical)

@@ -30,10 +30,10 @@ pub(crate) enum ResolvePathError {
 
 impl ReadablePath {
     /// Canonicalizes a path that the user named or that a search found; `None` if the path does not exist.
-    pub(crate) fn new(name: &Path, boundary: &PathBoundary) -> Option<Self> {
+    pub(crate) fn new(path: &Path, boundary: &PathBoundary) -> Option<Self> {
         Some(Self {
-            canonical: fs::canonicalize(name).ok()?,
-            display_path: name.to_owned(),
+            canonical: fs::canonicalize(path).ok()?,
+            display_path: path.to_owned(),
             boundary: boundary.clone(),
         })
     }
@@ -53,7 +53,8 @@ impl ReadablePath {
         }
         let real = found.ok_or(ResolvePathError::Absent)?;
         let name = normalize_path(&self.display_path.join(relative_path));
-        // After a symlink, `..` leads to a different folder than the text of the path suggests.
+        // The shortened display path is used only if it names the same file, because `..` after a symlink may lead
+        // elsewhere.
         let is_same = fs::canonicalize(&name).is_ok_and(|resolved| resolved == real);
         Ok(Self {
             display_path: if is_same { name } else { real.clone() },
@@ -120,11 +121,11 @@ impl ReadablePath {
         None
     }
 
-    /// Returns the relative path from this folder to `other`, without symlinks. The result begins with a dot.
-    pub(crate) fn relative_path_to(&self, other: &Self) -> String {
+    /// Returns the relative path from this folder to `target`, without symlinks. The result begins with a dot.
+    pub(crate) fn relative_path_to(&self, target: &Self) -> String {
         let mut path = PathBuf::from(".");
         for above in self.canonical.ancestors() {
-            if let Ok(below) = other.canonical.strip_prefix(above) {
+            if let Ok(below) = target.canonical.strip_prefix(above) {
                 path.extend(below);
                 break;
             }

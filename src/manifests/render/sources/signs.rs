@@ -28,13 +28,14 @@ const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostnam
 pub(crate) enum RedisLikelihood {
     #[default]
     Absent,
-    /// Only a comment or a number suggests Redis. The input is worth rendering, but a failure to render is ignored.
+    /// Only a comment or a port number suggests Redis. The input is worth rendering, but a failure to render is
+    /// ignored.
     Faint,
     /// The chart or its values imply a Redis server. A failure to render counts from ruleset 0.3 on.
     Implied,
     /// Redis is mentioned, as it would be by a client. A failure to render counts under `--strict`.
     Mention,
-    /// Both `Implied` and `Mention` apply.
+    /// The chart or its values imply a Redis server, and Redis is also mentioned as a client would mention it.
     ImpliedMention,
     /// A Redis server is likely. A failure to render fails the run.
     Server,
@@ -112,7 +113,8 @@ impl RedisLikelihood {
     /// Estimates the likelihood of a server from the values under a key such as `redis`, which may also configure a
     /// client.
     fn from_redis_values_section(section: &Value, is_top_level: bool) -> Self {
-        // In a client's values, `master` is a name or an address.
+        // A scalar `master`, `primary` or `replica` is no evidence of a server, because clients use it for a name or an
+        // address.
         let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
             Some(value) if value.is_object() => !has_server_address(value),
             Some(_) => !["master", "primary", "replica"].contains(key),
@@ -136,12 +138,12 @@ impl RedisLikelihood {
         }
     }
 
-    /// Returns the likelihood raised for a chart that is known to bundle a Redis server.
+    /// Raises the likelihood to at least `Implied`, for a chart that is known to bundle a Redis server.
     pub(crate) fn raise_for_bundled_redis(self) -> Self {
         self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
     }
 
-    /// Returns true if there is probably a server.
+    /// Returns true if the chart or overlay probably runs a Redis server, and is not merely a client.
     pub(crate) fn is_server_likely(self) -> bool {
         matches!(self, Self::Implied | Self::ImpliedMention | Self::Server)
     }
@@ -174,7 +176,8 @@ fn line_names_redis_server(line: &str, parent_keys: &ParentKeyTracker) -> bool {
         let Some((key, value)) = entry.split_once(':') else { continue };
         let key = key.trim_matches([' ', '-', '"']);
         let value = value.trim_matches([' ', '"', '\'', '}', ']']);
-        // Clients have names such as `redis-password` and `REDIS_URL`.
+        // A `name` must equal a server's name exactly, because clients have names such as `redis-password` and
+        // `REDIS_URL`.
         let is_match = if key == "name" {
             SERVER_NAMES.contains(&value) && !parent_keys.is_inside_secret_or_config_data()
         } else {
@@ -184,7 +187,7 @@ fn line_names_redis_server(line: &str, parent_keys: &ParentKeyTracker) -> bool {
             return true;
         }
     }
-    // This also matches a templated image, such as `image: {{ .Values.image | default "redis:7" }}`.
+    // A templated image counts too, such as `image: {{ .Values.image | default "redis:7" }}`.
     line.split_once("image:")
         .is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_redis_server_name(image))
 }

@@ -73,8 +73,8 @@ pub(crate) fn find_deployed_sources(
         }
         let mut folders = std::mem::take(&mut sources.undeployed);
         folders.retain(|folder| may_skipped_folder_define_redis(folder, &sources, &excludes, &options.boundary));
-        // If the repository has no releases, a copied chart may be installed as it is, or the repository may be its
-        // publisher's.
+        // Copies of public charts are skipped only if the repository declares releases. Otherwise a copy may be
+        // installed as it is, or the repository may be the publisher's.
         if !installations.is_empty() {
             sources.public_chart_copies = sources.charts.extract_if(.., |chart| is_unnamed_copy(chart)).collect();
             let with_server =
@@ -157,12 +157,13 @@ impl DeployedPaths {
         for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
             let Some((_, rest)) = line.split_once("path:") else { continue };
             if rest.trim_start().starts_with('*') {
-                continue; // This is a YAML alias.
+                continue; // A value that begins with `*` is a YAML alias, and not a path.
             }
             let path = rest.trim_start_matches([' ', '"', '\'']).split([' ', '"', '\'', ',', '}']).next();
             paths.extend(path.filter(|path| !path.is_empty() && !path.starts_with(['{', '/'])).map(str::to_owned));
         }
-        // A path to the repository root fits every repository, so it may refer to another Flux source.
+        // A Flux path to the repository root is ignored unless the file names `flux-system`, because it may refer to
+        // another repository.
         if text.contains(FLUX_GROUP) && !text.contains("name: flux-system") {
             paths.retain(|path| !path.trim_matches(['.', '/']).is_empty());
         }
