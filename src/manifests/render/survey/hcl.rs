@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value};
 
-/// Maps that are nested deeper than this limit are skipped.
+/// The maximum nesting depth of the HCL maps that are read. Deeper maps are skipped.
 const MAX_DEPTH: usize = 32;
 
 /// A top-level block of a Terraform file.

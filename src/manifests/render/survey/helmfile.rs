@@ -30,11 +30,11 @@ const DEFAULT_HELMFILE_NAMES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmp
 const UNSUPPORTED_RELEASE_KEYS: [&str; 6] =
     ["secrets", "setString", "setTemplate", "jsonPatches", "strategicMergePatches", "transformers"];
 
-/// Returns a message for each unrendered helmfile release that may run Redis. Adds to `unrelated` the canonical paths
-/// of the values files that are read only by rendered releases or by releases without Redis.
+/// Returns a message for each unrendered helmfile release that may run Redis. Adds to `irrelevant_values_files` the
+/// canonical paths that only rendered releases or releases without Redis read.
 pub(super) fn report_unrendered_helmfile_releases(
     context: &mut SurveyContext,
-    unrelated: &mut BTreeSet<PathBuf>,
+    irrelevant_values_files: &mut BTreeSet<PathBuf>,
 ) -> Vec<Diagnostic> {
     let (mut diagnostics, mut used) = (Vec::new(), Vec::new());
     let mut readers = Vec::new();
@@ -67,7 +67,7 @@ pub(super) fn report_unrendered_helmfile_releases(
             if is_rendered || (is_installed && !context.may_run_redis(&release)) {
                 let release_files =
                     release.files.iter().filter(|values| !may_be_environment_values(values, &documents));
-                unrelated.extend(release_files.map(|values| values.canonical.clone()));
+                irrelevant_values_files.extend(release_files.map(|values| values.canonical.clone()));
                 continue;
             }
             may_read_any |= release
@@ -89,7 +89,7 @@ pub(super) fn report_unrendered_helmfile_releases(
             }
         }
     }
-    unrelated.retain(|file| !may_read_any && !used.contains(file));
+    irrelevant_values_files.retain(|file| !may_read_any && !used.contains(file));
     context.local_chart_releases.extend(readers);
     context.used_values_files.extend(used);
     diagnostics
@@ -97,9 +97,11 @@ pub(super) fn report_unrendered_helmfile_releases(
 
 /// Returns true if a values file may also contain the values of a helmfile environment, which the templates of any
 /// release can read.
-fn may_be_environment_values(values_file: &ReadablePath, documents: &[YamlLayer]) -> bool {
+fn may_be_environment_values(values_file: &ReadablePath, helmfile_documents: &[YamlLayer]) -> bool {
     let name = values_file.display_path.file_name().unwrap_or_default().to_string_lossy();
-    documents.iter().any(|document| ["environments", "values"].iter().any(|key| mentions(&document.value[key], &name)))
+    helmfile_documents
+        .iter()
+        .any(|document| ["environments", "values"].iter().any(|key| mentions(&document.value[key], &name)))
 }
 
 fn has_helmfile_in_path(file: &ReadablePath) -> bool {
@@ -122,15 +124,15 @@ fn unescape_template_actions(text: &str) -> String {
 fn read_helmfile_release<'a>(
     context: &SurveyContext,
     file: &'a ReadablePath,
-    parts: &[YamlLayer],
+    release_and_templates: &[YamlLayer],
 ) -> HelmfileOrTerraformRelease<'a> {
-    let name = find_first_nonempty_field(parts, "name");
-    let chart = find_first_nonempty_field(parts, "chart").replace(RELEASE_NAME_PLACEHOLDER, &name);
+    let name = find_first_nonempty_field(release_and_templates, "name");
+    let chart = find_first_nonempty_field(release_and_templates, "chart").replace(RELEASE_NAME_PLACEHOLDER, &name);
     let is_computed = chart.is_empty() || chart.ends_with(ACTION_MASK);
     let chart = if is_computed { name.clone() } else { chart };
     let mut release =
         HelmfileOrTerraformRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: true };
-    for part in parts {
+    for part in release_and_templates {
         for values in [part.list_items_at("values"), part.list_items_at("valuesTemplate")].concat() {
             match values.value.as_str() {
                 Some(path) => {
@@ -151,10 +153,13 @@ fn read_helmfile_release<'a>(
         }
     }
     release.is_literal &= release.inline.iter().all(|layer| !layer.value.to_string().contains(ACTION_MASK));
-    // Plimsoll does not model the order in which inherited values are merged.
-    release.is_literal &= parts.iter().filter(|part| !part.list_items_at("values").is_empty()).count() <= 1;
+    // A release with `values` in several inherited templates is not literal, because Plimsoll does not model their
+    // merge order.
     release.is_literal &=
-        parts.iter().all(|part| UNSUPPORTED_RELEASE_KEYS.iter().all(|key| part.value.get(key).is_none()));
+        release_and_templates.iter().filter(|part| !part.list_items_at("values").is_empty()).count() <= 1;
+    release.is_literal &= release_and_templates
+        .iter()
+        .all(|part| UNSUPPORTED_RELEASE_KEYS.iter().all(|key| part.value.get(key).is_none()));
     release
 }
 
@@ -250,8 +255,8 @@ fn find_top_level_helmfile(context: &SurveyContext, file: &ReadablePath) -> Read
 
 /// Chooses the production environment of a helmfile and its bases, or else the first environment. Returns `None` if
 /// there is none or the choice is `default`.
-fn choose_helmfile_environment(context: &SurveyContext, entry: &ReadablePath) -> Option<String> {
-    let (folder, mut documents) = (context.parent_folder_of(entry)?, read_templated_values(entry));
+fn choose_helmfile_environment(context: &SurveyContext, helmfile: &ReadablePath) -> Option<String> {
+    let (folder, mut documents) = (context.parent_folder_of(helmfile)?, read_templated_values(helmfile));
     let bases: Vec<YamlLayer> = documents.iter().flat_map(|document| document.list_items_at("bases")).collect();
     for base in bases.iter().filter_map(|base| folder.join_existing(base.value.as_str()?)) {
         documents.extend(read_templated_values(&base));

@@ -22,7 +22,7 @@ use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
-/// The size limit for a searched file. A larger file is assumed to contain data.
+/// The maximum size of a file that is searched for Redis. A larger file is taken to contain data.
 pub(super) const MAX_SEARCHED_FILE_BYTES: u64 = 1 << 20;
 
 pub(super) struct SurveyContext<'a> {
@@ -66,10 +66,10 @@ impl<'a> SurveyContext<'a> {
         project: &'a Project,
         options: &'a RenderOptions,
         charts: &'a [LocalChart],
-        paths: &[PathBuf],
+        non_manifest_files: &[PathBuf],
     ) -> Self {
         let mut files = Vec::new();
-        for path in paths.iter().filter(|path| !has_extension(path, &["json"])) {
+        for path in non_manifest_files.iter().filter(|path| !has_extension(path, &["json"])) {
             if fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() <= MAX_SEARCHED_FILE_BYTES)
             {
                 files.extend(ReadablePath::new(path, &options.boundary));
@@ -98,7 +98,7 @@ impl<'a> SurveyContext<'a> {
         })
     }
 
-    /// Lists the renderings of a chart.
+    /// Lists the project's manifest sets that were rendered from `chart`.
     pub(super) fn list_renderings(&self, chart: &LocalChart) -> Vec<&'a ManifestSet> {
         let mut sets: Vec<&ManifestSet> = self.project.renderings.iter().collect();
         sets.retain(|set| {
@@ -138,7 +138,7 @@ impl<'a> SurveyContext<'a> {
         Some(HelmRelease::without_rendering(title, anchor, invocation, release.is_literal))
     }
 
-    /// Returns true if a release may run Redis.
+    /// Returns true if the chart or the values of a helmfile or Terraform release suggest a Redis server.
     pub(super) fn may_run_redis(&self, release: &HelmfileOrTerraformRelease) -> bool {
         let mut values = release.inline.clone();
         values.extend(release.files.iter().flat_map(read_templated_values));
@@ -153,7 +153,7 @@ impl<'a> SurveyContext<'a> {
             return has_enabled_bundled_redis(&release.chart, &values);
         };
         let is_on = !values.iter().any(|layer| disables_bundled_redis(&layer.value));
-        // A copy of a third-party chart is not rendered with its defaults.
+        // A skipped copy of a third-party chart has no rendering, so its files decide whether it has a Redis server.
         let is_skipped = self.options.judges_only_deployed_manifests()
             && self.charts.iter().all(|known_chart| known_chart.folder.canonical != chart.folder.canonical);
         let is_unaffected = self.options.changed.is_some() && self.list_renderings(&chart).is_empty();

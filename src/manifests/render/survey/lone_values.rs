@@ -31,11 +31,11 @@ const DEPLOYMENT_KEYS: [&str; 6] =
 const ARGO_KEYS: [&str; 3] = ["configs", "repoServer", "server"];
 
 /// Returns a message for each unused values file that may run Redis. If the file's chart is available, a plimsoll.toml
-/// entry is added to `entries`; otherwise the file is added to `unpaired`.
+/// entry is added to `suggested_entries`; otherwise the file is added to `files_without_chart`.
 pub(super) fn report_unused_redis_values_files(
     context: &SurveyContext,
-    unpaired: &mut Vec<UnpairedValues>,
-    entries: &mut BTreeMap<Arc<str>, ChartEntry>,
+    files_without_chart: &mut Vec<UnpairedValues>,
+    suggested_entries: &mut BTreeMap<Arc<str>, ChartEntry>,
 ) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     for file in context.list_unused_values_files() {
@@ -62,22 +62,25 @@ pub(super) fn report_unused_redis_values_files(
             let chart = find_only_chart_matching_values(context, &values.value);
             diagnostics.push(describe_values_without_chart(chart.as_ref(), file, &charts));
             if let Some(chart) = chart.filter(|chart| may_chart_run_redis(chart, &values)) {
-                entries.insert(file.display_name(), make_settings_chart_entry(context, &chart, file));
+                suggested_entries.insert(file.display_name(), make_settings_chart_entry(context, &chart, file));
             } else {
-                unpaired.push(UnpairedValues { file: file.display_name().trim_start_matches("./").to_owned(), charts });
+                files_without_chart
+                    .push(UnpairedValues { file: file.display_name().trim_start_matches("./").to_owned(), charts });
             }
         }
     }
     diagnostics
 }
 
-fn values_likely_enable_redis(values: &YamlLayer, path_names: &[String]) -> bool {
+fn values_likely_enable_redis(values: &YamlLayer, file_stem_and_folder_names: &[String]) -> bool {
     if RedisLikelihood::from_chart_values(&values.value).is_server_likely() {
         return true;
     }
     let is_argo = ARGO_KEYS.iter().any(|key| values.value.get(key).is_some());
-    let chart_names =
-        path_names.iter().take(2).map(|name| name.replace("values", "").trim_matches(['-', '_', '.']).to_owned());
+    let chart_names = file_stem_and_folder_names
+        .iter()
+        .take(2)
+        .map(|name| name.replace("values", "").trim_matches(['-', '_', '.']).to_owned());
     let chart = chart_names.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
     has_enabled_bundled_redis(
         if is_argo && chart == "argocd" { "argo-cd" } else { &chart },
@@ -85,8 +88,8 @@ fn values_likely_enable_redis(values: &YamlLayer, path_names: &[String]) -> bool
     )
 }
 
-/// Returns false for a chart that merely has the same keys as `values`. A plimsoll.toml entry with that chart would
-/// hide the real server.
+/// Returns true if `chart` may run Redis with `values`. A chart that merely has the same keys must not be suggested for
+/// plimsoll.toml, because that would hide the real server.
 fn may_chart_run_redis(chart: &LocalChart, values: &YamlLayer) -> bool {
     chart.redis_evidence().is_server_likely()
         || is_public_chart_with_redis(&chart.name)

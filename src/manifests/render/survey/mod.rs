@@ -27,7 +27,7 @@ use crate::rules::Ruleset;
 /// The sources that are searched for unrendered Redis servers once rendering is done.
 pub(super) struct UnrenderedRedisSurvey {
     charts: Vec<LocalChart>,
-    /// The helmfile and Terraform files.
+    /// The helmfile and Terraform files that are not YAML.
     tool_files: Vec<PathBuf>,
     unread_files: Vec<PathBuf>,
 }

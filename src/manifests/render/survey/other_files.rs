@@ -44,21 +44,21 @@ const TEMPLATE_ENGINES: [(&str, &str); 6] = [
 ];
 const GET_FROM_CLUSTER_COMMAND: &str = "kubectl get deployment,statefulset,service,configmap -n NAMESPACE -o yaml";
 
-/// Returns a message for each text file that may define a Redis server. `unread_files` are the files with unsupported
-/// extensions. Files that `reported` already mentions are skipped.
+/// Returns a message for each text file that may define a Redis server. `unsupported_files` have extensions that
+/// Plimsoll does not read. Files that `existing_messages` mention are skipped.
 pub(super) fn report_redis_in_other_text_files(
     context: &SurveyContext,
-    unread_files: &[PathBuf],
-    reported: &[Diagnostic],
+    unsupported_files: &[PathBuf],
+    existing_messages: &[Diagnostic],
 ) -> Vec<Diagnostic> {
-    let mut named: BTreeSet<&str> = reported.iter().filter_map(|gap| gap.file.as_deref()).collect();
+    let mut named: BTreeSet<&str> = existing_messages.iter().filter_map(|gap| gap.file.as_deref()).collect();
     named.extend(context.project.unjudged.list_reported_files());
     let unused = context
         .files
         .iter()
         .filter(|file| !context.used_values_files.contains(&file.canonical))
         .map(|file| &file.display_path);
-    let mut files: Vec<&PathBuf> = unread_files.iter().chain(unused).collect();
+    let mut files: Vec<&PathBuf> = unsupported_files.iter().chain(unused).collect();
     files.retain(|file| may_be_deployed_source_file(file) && !named.contains(&*file.to_string_lossy()));
     files.sort();
     files.dedup();
@@ -120,8 +120,8 @@ fn is_server_already_reported(file: &Path, line: &ServerLine, reported_files: &B
     match line.form {
         ServerDefinitionKind::Object => false,
         ServerDefinitionKind::Release => has_extension(file, &["tf", "tofu"]),
-        // A command is covered if it passes a values file that is already reported, or installs a chart of the
-        // repository.
+        // A `helm` or `kubectl` command needs no message if it passes a values file that is already reported, or
+        // installs a chart of the repository.
         ServerDefinitionKind::Command => {
             line.text.split([' ', '"', '\'', '=']).filter(|word| word.contains(['/', '.'])).any(|word| {
                 let name = Path::new(word).file_name();
@@ -132,10 +132,15 @@ fn is_server_already_reported(file: &Path, line: &ServerLine, reported_files: &B
     }
 }
 
-fn suggest_render_command(file: &Path, text: &str, form: ServerDefinitionKind, other_files: &[&PathBuf]) -> String {
+fn suggest_render_command(
+    file: &Path,
+    text: &str,
+    definition_kind: ServerDefinitionKind,
+    files_mentioning_redis: &[&PathBuf],
+) -> String {
     let name = quote_for_shell(&file.to_string_lossy());
     if has_extension(file, &JSONNET_EXTENSIONS) {
-        return suggest_jsonnet_render_command(file, other_files);
+        return suggest_jsonnet_render_command(file, files_mentioning_redis);
     }
     if let Some((_, renderer)) = RENDER_COMMANDS.iter().find(|(ending, _)| has_extension(file, &[ending])) {
         return format!("{renderer} {name}");
@@ -144,7 +149,7 @@ fn suggest_render_command(file: &Path, text: &str, form: ServerDefinitionKind, o
         return "cdk8s synth --stdout".to_owned();
     }
     let first = text.lines().find(|line| line.starts_with(char::is_alphabetic)).unwrap_or_default();
-    if form != ServerDefinitionKind::Object
+    if definition_kind != ServerDefinitionKind::Object
         || !["apiversion:", "kind:", "metadata:"].iter().any(|key| first.starts_with(key))
     {
         return GET_FROM_CLUSTER_COMMAND.to_owned();
@@ -153,12 +158,13 @@ fn suggest_render_command(file: &Path, text: &str, form: ServerDefinitionKind, o
     format!("{} {name}", engine.map_or("cat", |(_, engine)| engine))
 }
 
-/// Returns the command that renders a Jsonnet file. A library is rendered through one of `other_files` that imports it.
-fn suggest_jsonnet_render_command(file: &Path, other_files: &[&PathBuf]) -> String {
+/// Returns the command that renders a Jsonnet file. A library is rendered through one of `files_mentioning_redis` that
+/// imports it.
+fn suggest_jsonnet_render_command(file: &Path, files_mentioning_redis: &[&PathBuf]) -> String {
     let main = if has_extension(file, &["jsonnet"]) {
         Some(file)
     } else {
-        other_files
+        files_mentioning_redis
             .iter()
             .map(|other| other.as_path())
             .find(|other| has_extension(other, &["jsonnet"]) && imports_jsonnet_library(other, file))
@@ -172,8 +178,8 @@ fn suggest_jsonnet_render_command(file: &Path, other_files: &[&PathBuf]) -> Stri
     }
 }
 
-fn imports_jsonnet_library(main: &Path, library: &Path) -> bool {
-    let text = read_lowercase_if_mentions_redis(main).unwrap_or_default();
+fn imports_jsonnet_library(main_file: &Path, library: &Path) -> bool {
+    let text = read_lowercase_if_mentions_redis(main_file).unwrap_or_default();
     let mut paths = text.split("import ").skip(1).filter_map(|rest| rest.split(['\'', '"']).nth(1));
     paths.any(|path| path.ends_with("sonnet") && library.ends_with(path.trim_start_matches(['.', '/'])))
 }

@@ -13,7 +13,7 @@ const COMMAND_SEARCH_LINES: usize = 8;
 /// The kind of construct with which a text defines a Redis server.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ServerDefinitionKind {
-    /// A workload, or the custom resource of an operator.
+    /// The text defines a Kubernetes workload, or the custom resource of an operator.
     Object,
     /// A Helm release in a configuration file or a program.
     Release,
@@ -22,7 +22,7 @@ pub(super) enum ServerDefinitionKind {
 }
 
 pub(super) struct ServerLine {
-    /// The 1-based line number.
+    /// The 1-based number of the line that defines the Redis server.
     pub(super) number: usize,
     pub(super) form: ServerDefinitionKind,
     /// The line joined with its continuation lines, in lower case.
@@ -70,13 +70,14 @@ impl ServerPatterns {
         })
     }
 
-    /// Lists the lines that define a Redis server. If `is_for_kubernetes` is true, the file's language implies
-    /// Kubernetes, so the text need not mention Kubernetes or Helm.
-    pub(super) fn find_server_lines(&self, text: &str, is_for_kubernetes: bool) -> Vec<ServerLine> {
+    /// Lists the lines that define a Redis server as a workload, a Helm release or a command. If
+    /// `language_implies_kubernetes` is true, as for Jsonnet, the text need not mention Kubernetes or Helm.
+    pub(super) fn find_server_lines(&self, text: &str, language_implies_kubernetes: bool) -> Vec<ServerLine> {
         let lines: Vec<&str> = text.lines().map(blank_if_comment).collect();
         let has_api = ["apiversion", "kubernetes", "k8s"].iter().any(|word| text.contains(word));
-        let has_workload = is_for_kubernetes || (has_api && lines.iter().any(|line| self.workload.is_match(line)));
-        let has_helm = is_for_kubernetes || text.contains("helm");
+        let has_workload =
+            language_implies_kubernetes || (has_api && lines.iter().any(|line| self.workload.is_match(line)));
+        let has_helm = language_implies_kubernetes || text.contains("helm");
         let mut servers = Vec::new();
         let mut index = 0;
         while let Some(rest) = lines.get(index..).filter(|rest| !rest.is_empty()) {

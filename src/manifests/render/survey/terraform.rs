@@ -210,7 +210,8 @@ impl TerraformModule<'_> {
         }
     }
 
-    /// Resolves an expression to a string by following variable defaults, locals and the names of namespace resources.
+    /// Resolves a Terraform expression by following variable defaults, locals and the names of namespace resources;
+    /// `None` if that gives no string literal.
     fn resolve_expression_to_string(&self, expression: &Value) -> Option<String> {
         let mut expression = expression.as_str()?.to_owned();
         for _ in 0..MAX_REFERENCE_DEPTH {

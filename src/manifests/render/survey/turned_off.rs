@@ -28,7 +28,7 @@ const MAX_TRIES: usize = 3;
 /// The names of folders with sample values, which are not deployed.
 const SAMPLE_FOLDERS: [&str; 5] = ["ci", "example", "examples", "test", "tests"];
 
-/// The result of rendering a chart with trial values.
+/// The result of rendering a chart with extra values, to see if they enable a Redis server.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TrialRenderResult {
     Redis,
@@ -76,7 +76,8 @@ fn report_chart_if_redis_is_disabled(
         ..UnjudgedInput::for_unsupported_server(diagnostic, Ruleset::V0_3)
     };
     let renderings = context.list_renderings(chart);
-    // Without a rendering there is no evidence that Redis is disabled, and the chart's release is already reported.
+    // An unrendered Redis chart is skipped: its release is already reported, and only a rendering can show that Redis
+    // is disabled.
     let is_unrendered = renderings.is_empty() && chart.redis_evidence() == RedisLikelihood::Server;
     if is_unrendered || renderings.iter().copied().any(contains_redis) {
         return None;
