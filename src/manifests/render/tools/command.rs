@@ -111,12 +111,12 @@ impl RenderTools {
         scratch.as_ref().map(TempDir::path).map_err(|error| io::Error::new(error.kind(), error.to_string()))
     }
 
-    /// Creates an empty temporary folder.
+    /// Creates an empty folder inside the run's private temporary folder.
     pub(crate) fn create_temp_folder(&self) -> io::Result<TempDir> {
         tempfile::Builder::new().prefix("render-").tempdir_in(self.temp_root()?)
     }
 
-    /// Builds a folder with `kustomize`, or else with `kubectl`.
+    /// Runs `kustomize build`, or `kubectl kustomize` if Kustomize is not installed, and returns the built YAML.
     pub(crate) fn run_kustomize_build(&self, build: &KustomizeBuild) -> Result<String, RenderError> {
         let (program, verb) = find_kustomize_program_and_subcommand()?;
         let (mut command, mut child_programs) = (Command::new(program), Vec::new());
@@ -134,7 +134,7 @@ impl RenderTools {
         self.run_and_capture_stdout(&mut command, build.access, &child_programs, TIME_LIMIT)
     }
 
-    /// Runs `helm template` with these arguments.
+    /// Runs `helm template` offline with `arguments`, and returns the rendered YAML.
     pub(crate) fn run_helm_template(&self, arguments: &[OsString]) -> Result<String, RenderError> {
         let mut command = Command::new(find_helm_program()?);
         command
@@ -195,7 +195,7 @@ impl RenderTools {
                 .ok_or_else(|| RenderError::NeedsDownload(format!("chart {}", wanted.format_name_and_version())));
         }
         let range = VersionRange::parse(&wanted.version);
-        // A version range may match a newer chart than the cached download.
+        // Only an exact version or digest may use a cached download, because a version range may match a newer chart.
         let is_fixed = wanted.has_digest() || range.as_ref().is_some_and(VersionRange::is_exact);
         if let Some(choice) =
             choice.filter(|choice| choice.fit <= ChartMatchQuality::NoPublisher && (is_fixed || !choice.is_cached))
@@ -234,8 +234,8 @@ impl RenderTools {
         list_packaged_charts(&folder).pop().ok_or_else(|| RenderError::Failed("the download holds no chart".to_owned()))
     }
 
-    /// Finds the name that `helm repo add` gave the chart's repository, and fetches the repository's index. Helm uses
-    /// stored credentials only with that name.
+    /// Finds the name that `helm repo add` gave the chart's repository, and fetches its index; `None` if either fails.
+    /// Helm uses stored credentials only with that name.
     fn find_repository_alias(&self, wanted: &RemoteChart) -> Result<Option<String>, RenderError> {
         let address = wanted.repository.trim_end_matches('/');
         if !address.starts_with("http") || wanted.name.is_empty() {
@@ -307,7 +307,7 @@ impl RenderTools {
         // The output goes to files, which need no reader threads and can't fill up as pipes do.
         let (stdout, stderr) = (tempfile::tempfile()?, tempfile::tempfile()?);
         command.stdin(Stdio::null()).stdout(stdout.try_clone()?).stderr(stderr.try_clone()?);
-        // A kuberc file could add --enable-alpha-plugins.
+        // Plugins are disabled. That includes kubectl's kuberc file, which could add `--enable-alpha-plugins`.
         command.env("HELM_PLUGINS", self.temp_root()?.join("no-plugins")).env("KUBERC", "off");
         let started = match access {
             NetworkAccess::Offline => spawn_offline(command, self.temp_root()?, child_programs),

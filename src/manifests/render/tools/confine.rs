@@ -17,7 +17,7 @@ const GO_GC_PERCENT: &str = "400";
 /// The environment variables that a version manager's shim or a snap needs to find the real program.
 const LAUNCHER_VARIABLES: [&str; 3] = ["HOME", "ASDF_DATA_DIR", "MISE_DATA_DIR"];
 
-/// Finds a program on `PATH`.
+/// Finds the executable `name` in the absolute folders of `PATH`; `None` if it is not installed there.
 pub(crate) fn find_program_on_path(name: &str) -> Option<PathBuf> {
     let name = format!("{name}{}", env::consts::EXE_SUFFIX);
     list_absolute_path_folders().into_iter().map(|folder| folder.join(&name)).find(|file| is_executable_file(file))

@@ -26,7 +26,7 @@ const LARGE_TEMPLATE_BYTES: u64 = 32 << 10;
 #[derive(Default)]
 pub(crate) struct ChartFiles {
     pub(crate) files: Vec<ChartFile>,
-    /// The first error that made the list incomplete; `None` if the list is complete.
+    /// The first error that left the list of chart files incomplete; `None` if the list is complete.
     pub(crate) refusal: Option<RenderError>,
     entries: usize,
 }
@@ -38,11 +38,10 @@ pub(crate) struct ChartFile {
 }
 
 impl ChartFiles {
-    /// Lists the files of a chart under the top-level entries in `only_entries`, or all files if `only_entries` is
-    /// empty.
-    pub(crate) fn list_in_chart(chart: &ReadablePath, only_entries: &[&str]) -> Self {
+    /// Lists the files of a chart under the entries in `top_level_names`, or all files if that list is empty.
+    pub(crate) fn list_in_chart(chart: &ReadablePath, top_level_names: &[&str]) -> Self {
         let mut listed = Self::default();
-        listed.add_files_recursively(&mut vec![chart.clone()], Path::new(""), only_entries, &read_helmignore(chart));
+        listed.add_files_recursively(&mut vec![chart.clone()], Path::new(""), top_level_names, &read_helmignore(chart));
         listed
     }
 
@@ -52,14 +51,14 @@ impl ChartFiles {
         &mut self,
         folder_stack: &mut Vec<ReadablePath>,
         path: &Path,
-        only_entries: &[&str],
+        top_level_names: &[&str],
         ignored: &Gitignore,
     ) {
         let Some(folder) = folder_stack.last().cloned() else { return };
         for entry in fs::read_dir(&folder.canonical).into_iter().flatten().flatten() {
             let (name, is_folder) = (entry.file_name(), entry.path().is_dir());
             let path = path.join(&name);
-            let is_wanted = only_entries.is_empty() || only_entries.iter().any(|entry_name| name == *entry_name);
+            let is_wanted = top_level_names.is_empty() || top_level_names.iter().any(|entry_name| name == *entry_name);
             if !is_wanted || name == ".git" || ignored.matched(&path, is_folder).is_ignore() {
                 continue;
             }
@@ -112,7 +111,7 @@ fn read_helmignore(chart: &ReadablePath) -> Gitignore {
 /// Copies the input files of one rendering into a temporary folder.
 #[derive(Default)]
 pub(crate) struct RenderInputCopier {
-    /// True if an empty chart may replace a dependency that would have to be downloaded.
+    /// True if an empty chart may stand in for a chart dependency that would have to be downloaded.
     pub(crate) may_leave_out: bool,
     /// For each dependency that an empty chart replaced, the reason why the dependency is unavailable.
     pub(crate) left_out: Vec<RenderError>,
