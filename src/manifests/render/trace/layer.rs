@@ -19,7 +19,7 @@ pub(crate) trait YamlSource: Send + Sync {
 #[derive(Clone)]
 pub(crate) struct YamlLayer {
     pub(crate) value: Arc<Value>,
-    /// The key path that the value is assigned to, as by `--set a.b=…` or a JSON patch.
+    /// The key path that the value is assigned to, as by `--set a.b=…` or a JSON patch; empty for the top level.
     pub(crate) target: Vec<String>,
     /// The source that the value is written in; `None` for a value from the command line.
     source: Option<Arc<dyn YamlSource>>,
@@ -28,8 +28,8 @@ pub(crate) struct YamlLayer {
 }
 
 impl YamlLayer {
-    pub(crate) fn new(value: Arc<Value>, written: Option<Arc<dyn YamlSource>>) -> Self {
-        Self { value, target: Vec::new(), source: written, keys_from_root: Vec::new() }
+    pub(crate) fn new(value: Arc<Value>, source: Option<Arc<dyn YamlSource>>) -> Self {
+        Self { value, target: Vec::new(), source, keys_from_root: Vec::new() }
     }
 
     /// Reads the documents of a file. Each item of a top-level list becomes a separate layer.
@@ -58,14 +58,14 @@ impl YamlLayer {
         Some(Self { keys_from_root: above, ..Self::new(Arc::new(value.clone()), self.source.clone()) })
     }
 
-    /// Returns the items of the list under `path`.
+    /// Returns the items of the list at a `/`-separated key path; empty if there is no list.
     pub(crate) fn list_items_at(&self, path: &str) -> Vec<Self> {
         let Some(list) = self.subtree_at_path(path) else { return Vec::new() };
         let count = list.value.as_array().map_or(0, Vec::len);
         (0..count).filter_map(|index| list.subtree_at_path(&index.to_string())).collect()
     }
 
-    /// Returns the scalar under `path` as text; empty if there is none.
+    /// Returns the scalar at a `/`-separated key path as text; empty if there is no scalar.
     pub(crate) fn scalar_text_at(&self, path: &str) -> String {
         self.value.pointer(&format!("/{path}")).and_then(scalar_to_string).unwrap_or_default()
     }
@@ -102,7 +102,7 @@ pub(crate) fn find_value_by_keys<'a>(value: &'a Value, keys: &[String]) -> Optio
     keys.iter().try_fold(value, |value, key| child_by_key_or_index(value, key))
 }
 
-/// Returns a string, number or boolean as text.
+/// Returns a string, number or boolean as text; `None` for null, a list or a map.
 pub(crate) fn scalar_to_string(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
@@ -136,12 +136,12 @@ impl YamlSource for TextDocumentSource {
     }
 }
 
-fn parse_layers(text: &str, holder: &TextContainer) -> Vec<YamlLayer> {
+fn parse_layers(text: &str, text_location: &TextContainer) -> Vec<YamlLayer> {
     let (text, unnamed): (Arc<str>, Arc<str>) = (text.into(), Arc::from(""));
     let mut layers = Vec::new();
     for part in split_documents(text.as_bytes()) {
         let written: Arc<dyn YamlSource> =
-            Arc::new(TextDocumentSource { text: Arc::clone(&text), part, holder: holder.clone() });
+            Arc::new(TextDocumentSource { text: Arc::clone(&text), part, holder: text_location.clone() });
         for item in parse_document(&unnamed, text.as_bytes(), part).items {
             let layer = YamlLayer::new(Arc::new(item.value), Some(Arc::clone(&written)));
             layers.push(YamlLayer { keys_from_root: item.path.to_key_strings(), ..layer });

@@ -28,7 +28,7 @@ pub(crate) struct RenderedValue<'a> {
 }
 
 impl<'a> RenderedValue<'a> {
-    /// Returns `None` if the object has no value at `keys`.
+    /// Describes the value at `keys` in a rendered object, or one `line` of it; `None` if there is no such value.
     pub(crate) fn new(object: &'a Value, keys: &[String], line: Option<LineAndColumn>) -> Option<Self> {
         let value = find_value_by_keys(object, keys)?;
         let (last, above) = keys.split_last()?;
@@ -36,8 +36,8 @@ impl<'a> RenderedValue<'a> {
         let whole = scalar_to_string(value).unwrap_or_default();
         let text = match line {
             Some((line, _)) => whole.lines().nth(line.saturating_sub(1)),
-            // A flag inside a start script has no line number. Among the flags that charts pass through, findings
-            // concern `--maxmemory`.
+            // A flag inside a start script has no line number, so the last `--maxmemory` line is used. That is the flag
+            // that findings concern among those which charts pass through.
             None => whole.lines().rfind(|line| line.contains("--maxmemory") && !line.contains("--maxmemory-")),
         };
         let text = text.unwrap_or(&whole).trim();
@@ -112,11 +112,11 @@ impl<'a> RenderedValue<'a> {
 
 /// A rating of how distinctive a value is. The more common a value, the more likely a match is a coincidence.
 enum ValueRarity {
-    /// A directive, a flag or a size in Redis' units.
+    /// The value is so distinctive that any match counts: a directive, a flag or a size in Redis' units.
     Unique,
-    /// A quantity, tag or name.
+    /// The value is a quantity, tag or name, whose match counts only if a key matches too.
     Rare,
-    /// A number, a boolean, a list or a map.
+    /// The value is a number, boolean, list or map, which often matches by coincidence.
     Common,
 }
 

@@ -22,7 +22,8 @@ use crate::purpose::Purpose;
 use crate::workload::HELM_VALUES;
 use crate::yaml::{Location, Span};
 
-/// The inputs of one rendering. In each list, the first item has the highest precedence.
+/// The inputs of one Helm or Kustomize rendering, used to trace its objects back to the user's files. In each list, the
+/// first item has the highest precedence.
 pub(crate) struct RenderingOrigin {
     /// The location of the chart, overlay or release that was rendered.
     pub(in crate::manifests::render) anchor: Location,
@@ -34,9 +35,9 @@ pub(crate) struct RenderingOrigin {
     pub(in crate::manifests::render) values: Vec<YamlLayer>,
     /// The origin of each `helmCharts` entry of an overlay, in order.
     pub(in crate::manifests::render) charts: Vec<RenderingOrigin>,
-    /// True if all of `values` belong to a single chart.
+    /// True if this is the rendering of a single Helm chart, so that all of `values` are that chart's values.
     pub(in crate::manifests::render) has_one_chart: bool,
-    /// The name of the chart, if `has_one_chart` is true.
+    /// The name of the rendered Helm chart; empty unless `has_one_chart` is true.
     pub(in crate::manifests::render) chart_name: String,
     /// The number of layers at the end of `values` that are the chart's defaults.
     pub(in crate::manifests::render) default_layer_count: usize,
@@ -44,13 +45,13 @@ pub(crate) struct RenderingOrigin {
     pub(in crate::manifests::render) environment: Option<GuessedEnvironment>,
     /// The files that ConfigMap generators read.
     pub(in crate::manifests::render) generator_files: Vec<ReadablePath>,
-    /// The chart's folder, if the chart is the user's own.
+    /// The folder of the rendered chart; `None` unless the chart is the user's own.
     pub(in crate::manifests::render) chart: Option<ReadablePath>,
     /// The folders of the chart's `file://` dependencies, keyed by dependency name.
     pub(in crate::manifests::render) dependencies: BTreeMap<String, ReadablePath>,
     /// The rules that the release's annotation switches off.
     pub(crate) ignored: Vec<IgnoredRule>,
-    /// The purpose that the release declares.
+    /// The Redis purpose, such as cache, that the Helm release declares; `None` if it declares none.
     pub(crate) purpose: Option<Purpose>,
 }
 
@@ -244,7 +245,7 @@ impl RenderingOrigin {
         }
         let printed = template.list_value_keys_printed_at(&location);
         let found = printed.iter().find_map(|path| locate_matching_value_at(&self.values, path, rendered_value));
-        // List items may have moved during rendering, so the template's item at this index may be a different item.
+        // The template's location is not trusted for a list item, because items may have moved during rendering.
         let is_certain = !printed.is_empty() && value.is_string() && keys.last()?.parse::<usize>().is_err();
         found.or(is_certain.then_some(location))
     }
@@ -255,7 +256,7 @@ impl RenderingOrigin {
         })
     }
 
-    /// Locates the values of a third-party chart; `None` for the user's own chart.
+    /// Returns the location of the values that the user passes to a third-party chart; `None` for the user's own chart.
     fn locate_third_party_chart_values(&self) -> Option<Location> {
         let mut layers = self.values.iter().filter(|layer| self.chart.is_none() && layer.target.is_empty());
         layers.find_map(|layer| layer.locate_value(&[], None))
@@ -276,7 +277,7 @@ impl RenderingOrigin {
         let base_name = base_name.or_else(|| {
             names.iter().filter(|name| may_render_as_name(name, &rendered.name)).max_by_key(|name| name.len())
         });
-        // A patch with a `target` may have any name.
+        // A patch is kept unless it names another resource, because a patch with a `target` may have any name.
         sources.retain(|source| Some(&source.name.name) == base_name || !names.contains(&source.name.name));
         sources
     }
