@@ -24,12 +24,11 @@ pub(super) enum RenderError {
     MissingTool(&'static str),
     /// The named chart or remote base would have to be downloaded.
     NeedsDownload(String),
-    /// The named object, such as an OCIRepository, defines where the chart is, but is not among the files that were
-    /// read.
+    /// The named object, such as an OCIRepository, holds the chart's address, but is not among the manifests.
     MissingSource(String),
     /// The named path leads outside the folders that Plimsoll may read.
     OutsideBoundary(String),
-    /// The input is not supported, or depends on the cluster.
+    /// The chart or overlay uses an unsupported feature or depends on the cluster. The string is the reason.
     Unsupported(String),
     Failed(String),
 }
@@ -69,11 +68,11 @@ pub(super) fn summarize_tool_error(stderr: &str) -> String {
     let line = error.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.chars().count().saturating_sub(MAX_MESSAGE_CHARS) {
         0 => line,
-        // The start is kept, because a chart's own error message begins with the value that is missing.
+        // The start of this error is kept, because a chart's own message begins with the Helm value that is missing.
         _ if line.starts_with(HELM_EXECUTION_ERROR_PREFIX) => {
             format!("{}…", line.chars().take(MAX_MESSAGE_CHARS).collect::<String>())
         }
-        // Helm names the failing template first, and then the helpers that it calls.
+        // Both ends of this error are kept: Helm names the failing template first, and the cause last.
         excess if line.contains("/templates/") => {
             let start: String = line.chars().take(MAX_MESSAGE_CHARS / 3).collect();
             format!("{start} … {}", line.chars().skip(excess + MAX_MESSAGE_CHARS / 3).collect::<String>())

@@ -35,15 +35,15 @@ pub(crate) struct RenderOptions {
     pub(crate) vendored: Vec<PathBuf>,
     /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_rendering_disabled: bool,
-    /// The newest ruleset that the user names.
+    /// The newest ruleset that the user names; `None` if the user names none.
     pub(crate) ruleset: Option<Ruleset>,
     /// The chart values from the command line, which apply to every chart.
     pub(crate) command_line_values: UserChartValues,
     /// The chart values from plimsoll.toml, each with the canonical folder of its chart. A chart may have several
     /// entries.
     pub(crate) charts: Vec<(PathBuf, UserChartValues)>,
-    /// The changed files. If set, a release is rendered only if these files affect the release itself, or a release
-    /// with its Redis clients or servers.
+    /// The changed files, which limit rendering to the affected releases and those with their Redis clients or servers;
+    /// `None` to render everything.
     pub(crate) changed: Option<Arc<ChangedFiles>>,
     /// True if the releases that the changed files don't affect are rendered too.
     pub(crate) renders_all: bool,

@@ -15,7 +15,7 @@ use crate::manifests::boundary::PathBoundary;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedInputs;
 
-/// All manifests of a run.
+/// All manifests of a run: the plain files and the renderings of charts and overlays.
 pub(crate) struct Project {
     pub(crate) plain: ManifestSet,
     pub(crate) renderings: Vec<ManifestSet>,
@@ -59,7 +59,7 @@ impl Project {
         std::iter::once(&self.plain).chain(&self.renderings)
     }
 
-    /// Counts the Kubernetes objects of all sets.
+    /// Counts the Kubernetes objects in the plain manifests and all renderings.
     pub(crate) fn count_objects(&self) -> usize {
         self.manifest_sets().map(|set| set.object_count).sum()
     }

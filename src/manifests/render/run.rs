@@ -47,7 +47,7 @@ pub(super) struct RenderRun<'a> {
     charts: Vec<LocalChart>,
     pub(super) links_out: Vec<Diagnostic>,
     pub(super) has_sources: bool,
-    /// The folders of the charts that releases install.
+    /// The folders of the local charts that a release installs. Such charts are not also rendered with their defaults.
     installed_chart_folders: BTreeSet<PathBuf>,
     /// The release objects that were handled at earlier nesting levels. They are skipped later, because an app of apps
     /// may list itself.
@@ -143,14 +143,15 @@ impl<'a> RenderRun<'a> {
         has_jobs
     }
 
-    fn read_helmfile_jobs(&mut self, tool_files: &[PathBuf]) -> Vec<HelmJob> {
+    fn read_helmfile_jobs(&mut self, helmfile_and_terraform_files: &[PathBuf]) -> Vec<HelmJob> {
         let options = self.options;
         if options.is_rendering_disabled || !should_render_helmfiles(options.ruleset) {
             return Vec::new();
         }
-        let mut jobs = self
-            .helmfile_releases
-            .read_jobs_from_helmfiles(self.plain.other_files.iter().chain(tool_files), &options.boundary);
+        let mut jobs = self.helmfile_releases.read_jobs_from_helmfiles(
+            self.plain.other_files.iter().chain(helmfile_and_terraform_files),
+            &options.boundary,
+        );
         for job in &mut jobs {
             replace_remote_chart_with_local_source(&mut job.release, &self.charts, options);
             self.installed_chart_folders.extend(find_local_chart_folder(job).cloned());
@@ -169,7 +170,8 @@ impl<'a> RenderRun<'a> {
 
     fn mark_changed_plain_manifests(&mut self) {
         let Some(changed) = &self.options.changed else { return };
-        // Comparing only the plain manifests of two checkouts needs no marking, and there may be very many files.
+        // Changed documents are not marked if only plain manifests of two checkouts are compared: no marks are needed
+        // then, and there may be very many files.
         let has_releases = CHART_INSTALLER_KINDS.iter().any(|kind| self.plain.documents_of_kind(kind).next().is_some());
         if changed.are_named_by_user() || self.has_sources || has_releases {
             let mut files = BTreeMap::new();
@@ -226,8 +228,8 @@ impl<'a> RenderRun<'a> {
                 let nearest: Vec<&ManifestSet> = std::iter::once(*set).chain(sets.iter().copied()).collect();
                 names.push(document.name.clone());
                 for mut job in self.read_release_jobs(document, set, &nearest) {
-                    // If the ruleset is too old for this release's findings to fail a run, the chart must still be
-                    // rendered with its defaults.
+                    // A release replaces the rendering of its chart's defaults only under a ruleset in which the
+                    // release's findings can fail a run.
                     let is_assumed = job
                         .release
                         .invocation
@@ -298,9 +300,9 @@ impl<'a> RenderRun<'a> {
         self.render_or_postpone_jobs(expanded_jobs);
     }
 
-    /// Renders each chart whose releases all failed with the values files of its environments, as is needed if a script
-    /// gives a bootstrap chart its values. Of the releases seen so far, only `declared_releases` keep another release
-    /// of the same name from being rendered. Returns the index of the next manifest set.
+    /// Renders a chart with each environment's values file if all its releases failed, as happens if a script supplies
+    /// a bootstrap chart's values. Only `declared_releases` count as already handled. Returns the index of the next
+    /// manifest set.
     fn render_failed_charts_per_environment(
         &mut self,
         charts: &[LocalChart],
@@ -326,16 +328,27 @@ impl<'a> RenderRun<'a> {
         next_set_index
     }
 
-    /// Renders the charts that define no releases, and the `copies` of public charts for which a values file was found.
-    fn render_charts_without_releases(&mut self, charts: &[LocalChart], copies: &[LocalChart], tool_files: &[PathBuf]) {
-        let files = [self.plain.other_files.as_slice(), tool_files].concat();
-        let pairs =
-            pair_values_files_with_charts(&files, &self.inputs, &[charts, copies].concat(), &self.options.boundary);
+    /// Renders the charts that define no releases, and those `public_chart_copies` for which a values file was found.
+    fn render_charts_without_releases(
+        &mut self,
+        charts: &[LocalChart],
+        public_chart_copies: &[LocalChart],
+        helmfile_and_terraform_files: &[PathBuf],
+    ) {
+        let files = [self.plain.other_files.as_slice(), helmfile_and_terraform_files].concat();
+        let pairs = pair_values_files_with_charts(
+            &files,
+            &self.inputs,
+            &[charts, public_chart_copies].concat(),
+            &self.options.boundary,
+        );
         let choice =
             StandaloneChartPlanner { options: self.options, installed_chart_folders: &self.installed_chart_folders };
         let mut jobs = Vec::new();
-        for chart in charts.iter().chain(copies.iter().filter(|copy| pairs.contains_key(&copy.folder.canonical))) {
-            // A release is better evidence than guessed values files, even if the ruleset does not count the release
+        for chart in
+            charts.iter().chain(public_chart_copies.iter().filter(|copy| pairs.contains_key(&copy.folder.canonical)))
+        {
+            // If a release uses the chart, no values files are guessed, even if the ruleset does not count that release
             // yet.
             if self.inputs.contains(&chart.folder.canonical) {
                 jobs.extend(choice.list_jobs_with_given_values(std::slice::from_ref(chart)));
@@ -346,8 +359,8 @@ impl<'a> RenderRun<'a> {
         self.render_or_postpone_jobs(jobs);
     }
 
-    /// Renders the `--charts` charts outside the repository that plimsoll.toml configures, either without values files
-    /// or with a values file of this run.
+    /// Renders the charts from `--charts` that are outside the repository and have an entry in plimsoll.toml. An entry
+    /// with values files counts only if this run includes one of them.
     fn render_charts_outside_repository(&mut self) {
         let options = self.options;
         let mut folders = options.store.list_folders_of_newest_charts();
@@ -396,9 +409,19 @@ impl<'a> RenderRun<'a> {
         self.renderer.render_jobs(jobs);
     }
 
-    fn read_release_jobs(&self, document: &ManifestDocument, set: &ManifestSet, sets: &[&ManifestSet]) -> Vec<HelmJob> {
-        let mut jobs =
-            read_jobs_from_gitops_object(document, set, sets, &self.options.boundary, &self.unbuilt_kustomizations);
+    fn read_release_jobs(
+        &self,
+        release_object: &ManifestDocument,
+        own_set: &ManifestSet,
+        all_sets: &[&ManifestSet],
+    ) -> Vec<HelmJob> {
+        let mut jobs = read_jobs_from_gitops_object(
+            release_object,
+            own_set,
+            all_sets,
+            &self.options.boundary,
+            &self.unbuilt_kustomizations,
+        );
         for job in &mut jobs {
             replace_remote_chart_with_local_source(&mut job.release, &self.charts, self.options);
         }

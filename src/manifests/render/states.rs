@@ -95,23 +95,24 @@ fn render_releases_affected_in_both_checkouts(new: &mut RenderRun, old: &mut Ren
 
 /// Renders the postponed jobs that a change affects, and marks the objects of affected renderings. Returns false if no
 /// job was rendered.
-fn render_affected_jobs(run: &mut RenderRun, other_checkout: Option<&InputIdentities>) -> bool {
-    let has_rendered = run.render_postponed_jobs(|job, _| job.trail.is_affected_by_change(other_checkout));
+fn render_affected_jobs(run: &mut RenderRun, identities_in_other_checkout: Option<&InputIdentities>) -> bool {
+    let has_rendered =
+        run.render_postponed_jobs(|job, _| job.trail.is_affected_by_change(identities_in_other_checkout));
     for (set, _) in run
         .renderer
         .renderings
         .iter_mut()
-        .filter(|(_, change_status)| change_status.is_affected_by_change(other_checkout))
+        .filter(|(_, change_status)| change_status.is_affected_by_change(identities_in_other_checkout))
     {
         set.mark_affected_by_change(|_| true);
     }
     has_rendered
 }
 
-fn collect_cross_set_facts(run: &RenderRun, is_compared: bool) -> CrossSetFacts {
+fn collect_cross_set_facts(run: &RenderRun, compares_checkouts: bool) -> CrossSetFacts {
     let mut facts = CrossSetFacts::default();
     for set in run.manifest_sets() {
-        facts.add_manifest_set(set, is_compared, &run.options.boundary);
+        facts.add_manifest_set(set, compares_checkouts, &run.options.boundary);
     }
     facts
 }

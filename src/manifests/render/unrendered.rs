@@ -18,7 +18,7 @@ pub(super) struct UnrenderedInput {
     pub(super) location: Location,
     pub(super) redis_likelihood: RedisLikelihood,
     pub(super) obstacle: RenderError,
-    /// The advice for a failure that different chart values may fix.
+    /// The advice to show if different chart values may fix the failure to render; `None` otherwise.
     pub(super) advice: Option<String>,
     /// True for a release whose chart is not in the repository.
     pub(super) is_external: bool,
@@ -35,7 +35,7 @@ pub(super) struct UnrenderedInput {
 /// Converts unrendered inputs to `UnjudgedInputs`. Inputs that lack the same tool and have the same first ruleset share
 /// one message.
 pub(super) fn convert_to_unjudged_inputs(mut inputs_to_report: Vec<UnrenderedInput>) -> UnjudgedInputs {
-    // Several overlays may lack the same part, which is reported only once.
+    // Several overlays may lack the same resource or chart, which is reported only once.
     let mut parts = HashSet::new();
     inputs_to_report.retain(|unrendered| {
         unrendered.title != OVERLAY_PART_TITLE
@@ -72,7 +72,8 @@ fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<
                 }
             }
             RenderError::MissingTool(_) => {}
-            // A repository has many releases, and most have nothing to do with Redis.
+            // An unavailable external chart without evidence of Redis gets no message, because repositories have many
+            // such releases.
             _ if unrendered.is_expected_external_chart_failure() && !unrendered.may_involve_redis() => {}
             _ => inputs.push(unrendered.to_unjudged_input(0)),
         }
@@ -96,33 +97,32 @@ impl UnrenderedInput {
     pub(super) fn new(
         title: &str,
         location: Location,
-        sign: RedisLikelihood,
+        redis_likelihood: RedisLikelihood,
         obstacle: RenderError,
-        trail: ChangeStatus,
+        change_status: ChangeStatus,
     ) -> Self {
-        let is_client = sign == RedisLikelihood::Mention;
+        let is_client = redis_likelihood == RedisLikelihood::Mention;
         Self {
             title: title.to_owned(),
             location,
-            redis_likelihood: sign,
+            redis_likelihood,
             obstacle,
             advice: None,
             is_external: false,
             has_chart: false,
             is_client,
             since: None,
-            change_status: trail,
+            change_status,
         }
     }
 
-    /// Converts this input to an `UnjudgedInput`. `more_count` is the number of further inputs that its message stands
-    /// for.
-    fn to_unjudged_input(&self, more_count: usize) -> UnjudgedInput {
+    /// Converts this input to an `UnjudgedInput`, whose message also stands for `other_input_count` further inputs.
+    fn to_unjudged_input(&self, other_input_count: usize) -> UnjudgedInput {
         let evidence = match self.redis_likelihood {
             RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
                 RedisEvidence::Server
             }
-            RedisLikelihood::Mention if self.is_client && more_count == 0 => RedisEvidence::Client,
+            RedisLikelihood::Mention if self.is_client && other_input_count == 0 => RedisEvidence::Client,
             RedisLikelihood::Mention => RedisEvidence::Mention,
             RedisLikelihood::Faint | RedisLikelihood::Absent => RedisEvidence::Absent,
         };
@@ -145,7 +145,7 @@ impl UnrenderedInput {
         };
         let is_reported = self.redis_likelihood.is_server_likely() || self.is_reported_separately();
         UnjudgedInput {
-            diagnostic: self.to_diagnostic(more_count),
+            diagnostic: self.to_diagnostic(other_input_count),
             evidence,
             cause,
             since,
@@ -167,8 +167,8 @@ impl UnrenderedInput {
         self.since.is_none() && self.may_involve_redis() && !self.should_fail_run()
     }
 
-    /// Returns true for a release with an external chart that can't be rendered offline. That is normal, like a
-    /// resource of an unsupported operator.
+    /// Returns true if a release's chart is outside the repository and is unavailable offline or unsupported. That is
+    /// normal, unlike a missing tool or a Helm error.
     fn is_expected_external_chart_failure(&self) -> bool {
         self.is_external && !matches!(self.obstacle, RenderError::MissingTool(_) | RenderError::Failed(_))
     }
@@ -177,7 +177,7 @@ impl UnrenderedInput {
         self.redis_likelihood == RedisLikelihood::Server && !self.is_expected_external_chart_failure()
     }
 
-    fn to_diagnostic(&self, more_count: usize) -> Diagnostic {
+    fn to_diagnostic(&self, other_input_count: usize) -> Diagnostic {
         let (reason, help) = match &self.obstacle {
             RenderError::MissingTool(tool) => (format!("{tool} was not found on PATH"), Some("install it")),
             RenderError::NeedsDownload(subject) if subject.starts_with("chart ") => {
@@ -198,7 +198,7 @@ impl UnrenderedInput {
             }
             RenderError::Failed(reason) => (reason.clone(), self.advice.as_deref()),
         };
-        let more = if more_count == 0 { String::new() } else { format!(" (and {more_count} more)") };
+        let more = if other_input_count == 0 { String::new() } else { format!(" (and {other_input_count} more)") };
         let verdict = match self.redis_likelihood {
             RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
                 "may run Redis and is not judged"
