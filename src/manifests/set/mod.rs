@@ -32,7 +32,7 @@ use crate::yaml::Diagnostic;
 /// A note on how a rendering may differ from the objects that are really deployed.
 pub(crate) struct Caveat {
     pub(crate) note: Diagnostic,
-    /// The text of the note without the name of the release.
+    /// The text of the caveat without the name of the Helm release.
     pub(crate) topic: String,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct ManifestSet {
     pub(super) assumptions: Vec<RenderAssumption>,
     /// True if the set was rendered without one of its inputs, so any object may be missing.
     pub(super) is_partial: bool,
-    /// The first ruleset under which this rendering can fail a run; `None` if every ruleset can.
+    /// The first ruleset under which this rendering can fail a run; `None` if it can under every ruleset.
     pub(super) since: Option<Ruleset>,
     /// The facts about the rendering that apply to all of its workloads.
     pub(super) facts: RenderingFacts,
@@ -71,11 +71,11 @@ pub(crate) struct ManifestSet {
     by_kind: HashMap<String, Vec<usize>>,
     /// The kinds and namespaces that were not read from a cluster; `None` for manifests, which are taken as complete.
     unseen: Option<UnseenClusterObjects>,
-    /// The objects of each kind, grouped by namespace on first use.
+    /// The objects of each kind, grouped by namespace when a look-up first lists that kind.
     lists: HashMap<&'static Kind, OnceLock<ObjectsByNamespace>>,
     clients: OnceLock<ClientIndex>,
     /// The indices of the Services that may select a Redis, by namespace.
-    redis_services: OnceLock<HashMap<String, Vec<usize>>>,
+    redis_service_indices: OnceLock<HashMap<String, Vec<usize>>>,
     /// The inputs of a rendering; `None` for plain manifests.
     origin: Option<Arc<RenderingOrigin>>,
 }
@@ -86,7 +86,7 @@ impl ManifestSet {
         Self::new(Manifests::read_with_retention(paths, choose_object_retention), default_namespace)
     }
 
-    /// Builds a set from documents that were already read.
+    /// Builds a manifest set from documents that were already parsed.
     pub(crate) fn from_documents(documents: Vec<ManifestDocument>) -> Self {
         Self::build_indexes(Manifests { documents, ..Manifests::default() })
     }
@@ -149,7 +149,7 @@ impl ManifestSet {
             by_kind,
             unseen: None,
             clients: OnceLock::new(),
-            redis_services: OnceLock::new(),
+            redis_service_indices: OnceLock::new(),
             lists,
             origin: None,
         }
@@ -190,8 +190,8 @@ impl ManifestSet {
         self.origin.as_ref()
     }
 
-    /// Converts the set into its documents and messages. A rendering has kept all its objects; other sets may have kept
-    /// only some.
+    /// Converts the set into its documents and messages. Only a rendering is sure to contain all objects that were
+    /// read.
     pub(crate) fn into_manifests(self) -> Manifests {
         let notes = self.list_notes();
         let Self { documents, diagnostics, unjudged, object_count: objects, .. } = self;
@@ -204,7 +204,7 @@ impl ManifestSet {
         indices.iter().filter_map(|index| self.documents.get(*index))
     }
 
-    /// Lists the Services that may select a Redis Pod. Other Services are not parsed again.
+    /// Lists the Services that may select a Redis Pod, without parsing the other Services again.
     pub(super) fn redis_services(&self) -> impl Iterator<Item = &ManifestDocument> {
         let pods = RedisPodLabels::from_workloads(self.redis_candidate_documents());
         self.documents_of_kind("Service").filter(move |service| pods.may_be_affected_by_service(service))
@@ -215,7 +215,7 @@ impl ManifestSet {
         &self,
         namespace: &str,
     ) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
-        let by_namespace = self.redis_services.get_or_init(|| {
+        let by_namespace = self.redis_service_indices.get_or_init(|| {
             let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
             for service in self.redis_services() {
                 indices.entry(service.name.namespace.clone()).or_default().extend(self.id_of(service).map(|id| id.0));
@@ -225,15 +225,16 @@ impl ManifestSet {
         by_namespace.get(namespace).into_iter().flatten().filter_map(|index| self.documents.get(*index))
     }
 
-    /// Builds a set from the `kept` objects of a cluster. `object_count` is the number of all objects that were read.
+    /// Builds a set from the `objects` that were kept from a cluster. `total_objects_read` also counts the dropped
+    /// objects.
     pub(crate) fn from_cluster_objects(
-        kept: Vec<Arc<Value>>,
-        object_count: usize,
+        objects: Vec<Arc<Value>>,
+        total_objects_read: usize,
         unseen: UnseenClusterObjects,
     ) -> Self {
         Self::from_cluster_documents(
-            kept.into_iter().map(ManifestDocument::from_cluster_object).collect(),
-            object_count,
+            objects.into_iter().map(ManifestDocument::from_cluster_object).collect(),
+            total_objects_read,
             unseen,
         )
     }
@@ -290,7 +291,7 @@ impl ManifestSet {
         self.documents_of_kind(kind).map(|document| &**document.load_object()).filter(|object| !object.is_null())
     }
 
-    /// Lists the Pods that may run Redis. Other Pods are not parsed again.
+    /// Lists the Pods that may run Redis, without parsing the other Pods again.
     pub(crate) fn redis_pods(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.redis_candidate_documents()
             .filter(|document| document.name.kind == "Pod")
