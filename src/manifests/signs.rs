@@ -89,7 +89,8 @@ fn find_top_level_keys(text: &str) -> TopLevelKeys {
         if content.is_empty() || content.starts_with(['#', '%']) || content.starts_with("{{") {
             continue;
         }
-        // In a top-level list, the keys of all items have the same indentation.
+        // Lines that are indented deeper than the first key are nested, and are skipped. This also works for a
+        // top-level list.
         if indent > *top.get_or_insert(indent) {
             continue;
         }

@@ -42,13 +42,20 @@ impl UnlocatedTypos {
         self.typos.is_empty()
     }
 
-    /// Finds the location of each typo in the document, which is the range `part` of the file's `bytes`.
-    pub(super) fn locate_in_file(self, file: &Arc<str>, bytes: &[u8], part: DocumentRange) -> Vec<LocatedTypo> {
+    /// Finds the location of each typo in the YAML document at `document_range` of `file_bytes`.
+    pub(super) fn locate_in_file(
+        self,
+        file: &Arc<str>,
+        file_bytes: &[u8],
+        document_range: DocumentRange,
+    ) -> Vec<LocatedTypo> {
         if self.is_empty() {
             return Vec::new();
         }
         let mut located = Vec::with_capacity(self.typos.len());
-        for ((typo, hides_redis), span) in self.typos.into_iter().zip(find_spans(bytes, part, &self.wanted)) {
+        for ((typo, hides_redis), span) in
+            self.typos.into_iter().zip(find_spans(file_bytes, document_range, &self.wanted))
+        {
             let diagnostic = Diagnostic::new(Path::default(), typo.message).with_location(file, span);
             located.push(LocatedTypo { diagnostic, effect: typo.effect, hides_redis });
         }
@@ -56,11 +63,11 @@ impl UnlocatedTypos {
     }
 }
 
-/// Uses the `notes` about duplicate keys to detect two objects with no separator between them. Such text parses as the
+/// Returns an error if duplicate keys show two objects with no `---` or `- ` between them. Such text parses as the
 /// second object alone.
-pub(super) fn find_missing_object_separator(notes: &[Diagnostic]) -> Option<Diagnostic> {
-    let paths: BTreeSet<&Path> = notes.iter().map(|note| &note.path).collect();
-    for note in notes {
+pub(super) fn find_missing_object_separator(duplicate_key_notes: &[Diagnostic]) -> Option<Diagnostic> {
+    let paths: BTreeSet<&Path> = duplicate_key_notes.iter().map(|note| &note.path).collect();
+    for note in duplicate_key_notes {
         let object = note.path.parent();
         let separator = match object.to_key_strings().as_slice() {
             [] => "---",

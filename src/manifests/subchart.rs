@@ -12,10 +12,10 @@ use crate::workload::ParentChart;
 pub(super) struct RenderedChart {
     /// The parent chart; `None` unless the object comes from a subchart.
     pub(super) parent: Option<ParentChart>,
-    /// The merged values of the whole release.
+    /// The merged Helm values of the whole release; `None` unless the object comes from a Helm chart.
     pub(super) values: Option<Value>,
     pub(super) unread_keys: Vec<&'static str>,
-    /// The `assuming …` clause that is added to each finding.
+    /// The `assuming …` clause that is added to each finding; `None` if the rendering needed no assumptions.
     pub(super) assuming: Option<String>,
 }
 

@@ -65,7 +65,7 @@ pub(super) fn find_api_version_or_kind_typo(value: &Value, mentions_redis: bool)
     let meant = if contains_objects { Some("List") } else { find_correct_spelling(kind, in_group) };
     let advice = match meant {
         Some(meant) => format!("did you mean `{meant}`?"),
-        // Only Kubernetes itself has groups without a dot.
+        // A group with a dot belongs to a custom resource, whose kinds Plimsoll can't check.
         None if group.contains('.') || !mentions_redis => return None,
         None => match Kind::named(kind) {
             Some(known) => format!("did you mean `kind: {}` with `apiVersion: {}`?", known.name, known.api_version),
@@ -102,7 +102,7 @@ fn find_missing_api_version_or_kind(value: &Value, contains_objects: bool) -> Op
     let has_body = contains_objects || value.get("spec").is_some() || value.get("data").is_some();
     let message = match (find_misspelt_key(value, &Pointer::root(), lacks), has) {
         (Some(typo), _) => return Some(typo),
-        // kubectl writes `kind` after the items.
+        // A List without `kind` may be truncated, because kubectl writes `kind` after the items.
         (None, Some("apiVersion")) if contains_objects => "a List without `kind`; the file may be cut off".to_owned(),
         (None, Some(has)) => format!("an object with `{has}` and without `{lacks}`"),
         (None, None) if contains_objects || json::at(value, "/spec/template/spec").is_some() => {
@@ -145,25 +145,26 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     typos
 }
 
-/// Returns the typo that explains why an object has an image but no containers at the pointer `containers`.
-fn find_misplaced_containers(object: &Value, containers: &Pointer) -> Option<Typo> {
-    if !array_at(object, containers.as_str()).is_empty() {
+/// Returns the typo that explains why an object has an image but no containers at `containers_pointer`; `None` if it
+/// has containers or no image.
+fn find_misplaced_containers(object: &Value, containers_pointer: &Pointer) -> Option<Typo> {
+    if !array_at(object, containers_pointer.as_str()).is_empty() {
         return None;
     }
     let image = find_image_key(object, &Pointer::root())?;
     let mut at = Pointer::root();
-    for key in containers.segments() {
+    for key in containers_pointer.segments() {
         if let Some(typo) = at.find(object).and_then(|around| find_misspelt_key(around, &at, &key)) {
             return Some(typo);
         }
         at.push(key);
     }
-    let message = if containers.find(object).is_some_and(Value::is_object) {
+    let message = if containers_pointer.find(object).is_some_and(Value::is_object) {
         "`containers` must be a list; start each container with `- `".to_owned()
     } else {
         format!(
             "this image is not under {}; check the keys above it and their indentation",
-            format_dotted_path(containers)
+            format_dotted_path(containers_pointer)
         )
     };
     Some(Typo::new(image, message, TypoEffect::PreventsJudging))
@@ -199,11 +200,14 @@ fn differs_only_by_invisible_characters(key: &str, name: &str) -> bool {
     describe_invisible_character(key).is_some() && key.chars().filter(char::is_ascii_graphic).eq(name.chars())
 }
 
-fn collect_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, known_fields: &str) {
+fn collect_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, space_separated_fields: &str) {
     for key in at.find(object).and_then(Value::as_object).into_iter().flat_map(|mapping| mapping.keys()) {
-        let hidden =
-            known_fields.split(' ').find(|field| !key.is_ascii() && differs_only_by_invisible_characters(key, field));
-        let Some(meant) = hidden.or_else(|| find_correct_spelling(key, known_fields.split(' '))) else { continue };
+        let hidden = space_separated_fields
+            .split(' ')
+            .find(|field| !key.is_ascii() && differs_only_by_invisible_characters(key, field));
+        let Some(meant) = hidden.or_else(|| find_correct_spelling(key, space_separated_fields.split(' '))) else {
+            continue;
+        };
         let effect = if meant == "image" { TypoEffect::PreventsJudging } else { TypoEffect::Refused };
         typos.push(Typo::new(at.key(key), format_unknown_field_message(key, at, meant), effect));
     }
@@ -258,7 +262,7 @@ pub(super) fn describe_non_string_type(value: &Value) -> Option<&'static str> {
 }
 
 fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
-    // Other strings may be placeholders.
+    // Only a string of digits is reported, because other strings may be placeholders.
     text_at(object, at.as_str()).parse::<u32>().ok()?;
     let message = format!("the API server refuses a string where a number belongs ({at}); remove the quotes");
     Some(Typo::new(at, message, TypoEffect::Refused))
@@ -267,7 +271,7 @@ fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
 /// Finds the ignore annotations that have no effect because they are misplaced or misspelt.
 pub(super) fn find_ineffective_ignore_annotations(object: &Value, name: &ObjectRef, kind: &Kind) -> Vec<Typo> {
     let mut places = Vec::new();
-    // Owned objects are skipped, because controllers copy annotations to the objects that they create.
+    // Objects with `ownerReferences` are skipped, because controllers copy annotations to the objects that they create.
     if json::at(object, "/metadata/ownerReferences").is_none() {
         collect_ignore_annotation_pointers(&mut places, object, &Pointer::root());
     }

@@ -17,9 +17,10 @@ pub(crate) struct UnjudgedInput {
     pub(crate) level: MessageLevel,
     /// True if reports list the input. If false, the input only gets a line on standard error and fails no run.
     pub(crate) is_reported: bool,
-    /// The plimsoll.toml entry that would let Plimsoll judge the input.
+    /// The plimsoll.toml entry that would let Plimsoll judge the input; `None` if no such entry is known.
     pub(crate) entry: Option<ChartEntry>,
-    /// The title of an overlay, chart or release, which distinguishes it from the other inputs in the same file.
+    /// The title of an overlay, chart or release, which distinguishes it from others in the same file; `None` for other
+    /// inputs.
     pub(crate) title: Option<String>,
     /// True for a release whose chart is available, so that the evidence for Redis comes from more than its values.
     pub(crate) has_chart: bool,

@@ -31,7 +31,7 @@ use crate::yaml::{Diagnostic, Location};
 
 /// A Redis workload among the manifests, or a component that an operator creates from a custom resource among them.
 pub(crate) struct ManifestWorkload<'a> {
-    /// The model is boxed, because thousands of workloads are moved between lists.
+    /// The workload's model. It is boxed, because thousands of workloads are moved between lists.
     pub(crate) workload: Box<Workload>,
     pub(crate) owner_relation: OwnerRelation,
     document: &'a ManifestDocument,
@@ -92,13 +92,15 @@ fn link_workloads_to_their_sentinels(workloads: &mut [ManifestWorkload]) {
 /// Returns true if `host`, which `sentinels` monitor, is an address of `server`. Returns false if any argument is
 /// `None`.
 fn is_server_monitored_at_host<'a>(
-    peer: Option<&Peer>,
+    server_as_peer: Option<&Peer>,
     server: Option<&ManifestWorkload<'a>>,
     sentinels: Option<&ManifestWorkload<'a>>,
     host: &str,
 ) -> bool {
-    let (Some(peer), Some(server), Some(sentinels)) = (peer, server, sentinels) else { return false };
-    server.is_monitored_by_sentinels_at_host(peer, sentinels, host)
+    let (Some(server_as_peer), Some(server), Some(sentinels)) = (server_as_peer, server, sentinels) else {
+        return false;
+    };
+    server.is_monitored_by_sentinels_at_host(server_as_peer, sentinels, host)
 }
 
 /// Returns true if the workload at `viewer_index` resolves the name of the workload at `target_index` to that workload.
@@ -109,7 +111,7 @@ fn is_workload_visible_from(workloads: &[ManifestWorkload], viewer_index: usize,
         .is_some_and(|(viewer, target)| viewer.resolves_name_to_workload(target))
 }
 
-/// Judges workloads, each as [`ManifestWorkload::judge`] does.
+/// Judges the workloads in parallel, and returns the detailed findings of each in the same order.
 pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<DetailedFinding>> {
     let mut judged = map_in_parallel(workloads, |workload| workload.judge_in_detail(policies));
     let mut start = 0;
@@ -156,17 +158,17 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Returns true if `host`, which `sentinels` monitor, is a server of this workload, as resolved from the Sentinels'
     /// manifest.
-    fn is_monitored_by_sentinels_at_host(&self, peer: &Peer, sentinels: &Self, host: &str) -> bool {
-        peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
+    fn is_monitored_by_sentinels_at_host(&self, self_as_peer: &Peer, sentinels: &Self, host: &str) -> bool {
+        self_as_peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
             && sentinels.resolves_name_to_workload(self)
     }
 
-    /// Returns true if looking up the name of `other` from this workload finds `other`. The same name in another folder
-    /// belongs to another environment.
-    fn resolves_name_to_workload(&self, other: &Self) -> bool {
+    /// Returns true if looking up the name of `target` from this workload finds `target`. The same name in another
+    /// folder belongs to another environment.
+    fn resolves_name_to_workload(&self, target: &Self) -> bool {
         self.inventory
-            .find_nearest_document(&other.document.name)
-            .is_some_and(|nearest| std::ptr::eq(nearest, other.document))
+            .find_nearest_document(&target.document.name)
+            .is_some_and(|nearest| std::ptr::eq(nearest, target.document))
     }
 
     /// Returns the object that the model was read from: the written workload, or the workload that an operator would
@@ -401,6 +403,7 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    /// Returns the workload's purpose, such as cache or queue; `None` if it is unknown.
     pub(crate) fn find_purpose(&self, policies: &Policies) -> Option<KnownPurpose> {
         engine::find_purpose_outside_admission(
             &self.policies_with_purpose_evidence(policies),

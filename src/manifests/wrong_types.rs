@@ -13,7 +13,7 @@ use crate::yaml::Diagnostic;
 /// A field that must be a string but has another type.
 struct NonStringValue {
     at: Pointer,
-    /// The actual type in words, such as `a number`.
+    /// The actual type of the value in words, such as `a number`.
     type_name: &'static str,
 }
 
@@ -61,8 +61,8 @@ pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Di
     diagnostics
 }
 
-fn format_non_string_message(object_name: &str, type_name: &str) -> String {
-    format!("{object_name}: the API server refuses {type_name} where a string belongs")
+fn format_non_string_message(object_name: &str, actual_type: &str) -> String {
+    format!("{object_name}: the API server refuses {actual_type} where a string belongs")
 }
 
 fn find_non_strings_in_pod_template(object: &Value, template: &Pointer) -> Vec<NonStringValue> {
